@@ -38,12 +38,18 @@ absl::Status ObjectReader::Next(const Sink& sink, bool last) {
 }
 
 absl::Status ReadParts(store::ObjectStore* store, const std::string& folder, PartNamer name_of,
-                       const BackupStream& stream, ObjectReader::Options options, const Sink& sink) {
-  if (stream.parts == 0) return absl::DataLossError(folder + stream.name + " has no parts");
-  const auto name = [&](size_t i) { return folder + name_of(stream, static_cast<uint32_t>(i + 1)); };
-  ObjectReader parts(store, stream.parts, name, std::move(options));
-  for (uint32_t part = 1; part <= stream.parts; ++part)
-    MAINSTAY_RETURN_IF_ERROR(parts.Next(sink, part == stream.parts));
+                       const BackupStream& stream, ObjectReader::Options options, const Sink& sink,
+                       const PartRange& range) {
+  if (stream.parts <= range.skip) return absl::DataLossError(folder + stream.name + " has too few parts");
+  const uint32_t count = stream.parts - range.skip;
+  const auto name = [&](size_t i) {
+    return folder + name_of(stream, range.skip + static_cast<uint32_t>(i + 1));
+  };
+  ObjectReader parts(store, count, name, std::move(options));
+  for (uint32_t part = 1; part <= count; ++part) {
+    MAINSTAY_RETURN_IF_ERROR(parts.Next(sink, part == count));
+    if (range.after_part) MAINSTAY_RETURN_IF_ERROR(range.after_part());
+  }
   return absl::OkStatus();
 }
 

@@ -41,9 +41,14 @@ class ObjectReader {
   ParallelDecompressor plain_;
 };
 
-// Reads all parts of `stream`, which lie in `folder`. The caller compares the length.
+struct PartRange {
+  uint32_t skip = 0;                         // so many parts at the start are left out
+  std::function<absl::Status()> after_part;  // called when the sink has all of a part, and it was intact
+};
+// Reads the parts of `stream`, which lie in `folder`. The caller compares the length.
 absl::Status ReadParts(store::ObjectStore* store, const std::string& folder, PartNamer name_of,
-                       const BackupStream& stream, ObjectReader::Options options, const Sink& sink);
+                       const BackupStream& stream, ObjectReader::Options options, const Sink& sink,
+                       const PartRange& range = {});
 
 }  // namespace mainstay::backup
 

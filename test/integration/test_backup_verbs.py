@@ -77,6 +77,17 @@ class Verbs(Case):
         self.assertEqual(self.restored(), 1000)
         self.assertIn("is not empty", self.m.archive(*restore, check=False).stderr)
 
+    def test_restore_goes_on(self):
+        self.c.await_archived()
+        with self.c.held(self.m, "GET", "/wal/0", "restore", "--to", self.to) as process:
+            process.kill()
+            process.communicate()
+        asked = []
+        self.storage.before = lambda verb, path: asked.append(path.partition("?")[0])
+        self.assertEqual(self.restored(), 1000)
+        self.assertEqual([path for path in asked if "/base-0" in path], [])
+        self.assertFalse(os.path.exists(self.to + ".resume"))
+
     def test_object_lock(self):
         """No deletion succeeds: archive, backups and restores go on, and what was refused goes when the lock has ended."""
         def locked(verb, _path):

@@ -35,18 +35,22 @@ bool IsUnusedBackup(const std::string& dir) {
   return HasNothing(dir) || has("base") || has("global") || has("PG_VERSION") || backup::HasSetAside(dir);
 }
 
-// The directories themselves stay: each may be a volume.
+// The directory itself stays: it may be a volume.
+absl::Status DeleteContents(const std::string& dir, const std::string& but = "") {
+  std::error_code error;  // the restore refuses whatever cannot be deleted
+  for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end; it.increment(error))
+    if (it->path() != but) MAINSTAY_RETURN_IF_ERROR(backup::DeleteTree(it->path().string()));
+  return absl::OkStatus();
+}
+
 absl::Status DeleteCopied(const backup::Restore& restore) {
   const std::string label = restore.dir() + "/backup_label";
-  for (const std::string& dir : {restore.WalDir(), restore.TablespaceDir(), restore.dir()}) {
-    std::error_code error;  // the restore refuses whatever cannot be deleted
-    for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end; it.increment(error))
-      if (it->path() != label) MAINSTAY_RETURN_IF_ERROR(backup::DeleteTree(it->path().string()));
-  }
+  for (const std::string& dir : {restore.WalDir(), restore.TablespaceDir(), restore.dir()})
+    MAINSTAY_RETURN_IF_ERROR(DeleteContents(dir, label));
   return engine::postgres::Remove(label);
 }
 
-absl::StatusOr<FileLock> ClaimDirectories(const backup::Restore& restore, const std::string& mark,
+absl::StatusOr<FileLock> ClaimDirectories(backup::Restore& restore, const std::string& mark,
                                           const Program& program) {
   const bool again = engine::postgres::Exists(mark) && IsUnusedBackup(restore.dir());
   for (const std::string& dir : {restore.dir(), restore.WalDir(), restore.TablespaceDir()}) {
@@ -59,7 +63,10 @@ absl::StatusOr<FileLock> ClaimDirectories(const backup::Restore& restore, const 
   if (absl::IsDeadlineExceeded(lock.status()))
     return absl::FailedPreconditionError(
         absl::StrCat("another restore into ", restore.dir(), " is under way; wait until it ends"));
-  if (lock.ok() && again) {
+  if (lock.ok() && again && restore.Resume()) {
+    *program.out << "Going on where an unfinished restore stopped.\n" << std::flush;
+    MAINSTAY_RETURN_IF_ERROR(DeleteContents(restore.WalDir()));
+  } else if (lock.ok() && again) {
     *program.out << "Deleting what an unfinished restore left there.\n" << std::flush;
     MAINSTAY_RETURN_IF_ERROR(DeleteCopied(restore));
   }
@@ -71,9 +78,10 @@ absl::StatusOr<FileLock> ClaimDirectories(const backup::Restore& restore, const 
 absl::Status RestoreTo(const std::string& dir, const backup::RestorePlan& plan, store::ObjectStore* store,
                        const Program& program) {
   backup::Restore restore(plan, dir, store);
+  restore.MakeResumable();
   const std::string mark = restore.dir() + ".restoring";
   const OnInterrupt unfinished(
-      "\nmainstay restore: interrupted, the directory is incomplete; the same command starts over\n");
+      "\nmainstay restore: interrupted, the directory is incomplete; the same command completes it\n");
   MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock, ClaimDirectories(restore, mark, program));
   Progress progress(program, "restore");
   MAINSTAY_RETURN_IF_ERROR(restore.Run([&](const backup::RestoreProgress& now) {

@@ -1,6 +1,6 @@
 // `mainstay restore --to DIR`: restores a backup into a new data directory. It holds a lock on the file
-// DIR.restoring, by which a later run recognizes an interrupted restore and starts over. Any other content of
-// DIR is refused.
+// DIR.restoring, by which a later run recognizes an interrupted restore, and goes on with it or starts over.
+// Any other content of DIR is refused.
 #ifndef MAINSTAY_AGENT_BACKUP_VERBS_RESTORE_TO_H_
 #define MAINSTAY_AGENT_BACKUP_VERBS_RESTORE_TO_H_
 

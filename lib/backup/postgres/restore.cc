@@ -91,14 +91,24 @@ ObjectReader::Options Restore::Reading() {
           }};
 }
 
+// From point_ on.
 absl::Status Restore::ReadStream(const BackupInfo& backup, const BackupStream& stream, const Sink& sink) {
-  uint64_t bytes = 0;
+  part_ = point_;
+  uint64_t bytes = part_.part_bytes;
   const Sink counted = [&](absl::string_view piece) {
     bytes += piece.size();
     return sink(piece);
   };
-  MAINSTAY_RETURN_IF_ERROR(MissingIsDataLoss(
-      ReadParts(store_, backup.Folder(plan_.archive), PartName, stream, Reading(), counted)));
+  const auto after_part = [&] {
+    part_ = {.stream = part_.stream,
+             .parts = part_.parts + 1,
+             .part_bytes = bytes,
+             .stored_bytes = progress_.stored_bytes};
+    return log_ && log_->due() ? SavePoint() : absl::OkStatus();
+  };
+  MAINSTAY_RETURN_IF_ERROR(
+      MissingIsDataLoss(ReadParts(store_, backup.Folder(plan_.archive), PartName, stream, Reading(), counted,
+                                  {static_cast<uint32_t>(part_.parts), after_part})));
   return CheckLength(backup, stream, bytes);
 }
 
@@ -112,6 +122,14 @@ absl::Status Restore::Unpack(const BackupInfo& backup, const BackupStream& strea
     former.file_blocks = file_blocks_;
   }
   TarReader tar(dir, former);
+  if (log_) {
+    if (resumed_) tar.Resume(point_.part_bytes, point_.entry_bytes);
+    tar.Watch([this](const std::string& path, uint64_t next) {
+      point_ = part_;
+      point_.entry_bytes = next;
+      return log_->Add(path);
+    });
+  }
   MAINSTAY_RETURN_IF_ERROR(
       ReadStream(backup, stream, [&](absl::string_view piece) { return tar.Write(piece); }));
   MAINSTAY_RETURN_IF_ERROR(tar.Finish());
@@ -131,24 +149,31 @@ absl::Status Restore::FetchBackup(const BackupInfo& backup) {
   progress_.doing = backup.builds_on.empty() ? "copying the base backup"
                                              : absl::StrCat("copying the incremental backup ", backup.id);
   if (!backup.builds_on.empty()) {
+    MAINSTAY_RETURN_IF_ERROR(EndLog());
+    point_ = {};
     MAINSTAY_ASSIGN_OR_RETURN(file_blocks_, ReadFileBlocks(dir_ + "/global/pg_control"));
   }
-  for (const BackupStream& stream : backup.streams) {
+  while (point_.stream < backup.streams.size()) {
+    const BackupStream& stream = backup.streams[point_.stream];
     if (stream.name != kManifest) {
       MAINSTAY_RETURN_IF_ERROR(Unpack(backup, stream, stream.name == kBase ? dir_ : FolderOf(stream)));
     } else if (plan_.backup.builds_on.empty()) {  // an increment's manifest lists other files
       MAINSTAY_RETURN_IF_ERROR(CopyManifest(stream));
     }
+    point_ = {.stream = point_.stream + 1, .stored_bytes = progress_.stored_bytes};
   }
   return backup.former == nullptr ? absl::OkStatus() : DropTablespaces(backup);
 }
 
 absl::Status Restore::CopyManifest(const BackupStream& stream) {
   const std::string path = absl::StrCat(dir_, "/", kManifest);
-  const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (resumed_) MAINSTAY_RETURN_IF_ERROR(DeleteTree(path));
+  UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
-  return ReadStream(plan_.backup, stream,
-                    [&](absl::string_view piece) { return WriteFd(fd.get(), piece, path); });
+  MAINSTAY_RETURN_IF_ERROR(ReadStream(
+      plan_.backup, stream, [&](absl::string_view piece) { return WriteFd(fd.get(), piece, path); }));
+  fd.reset();  // on NFS this sets its time
+  return log_ ? log_->Add(path) : absl::OkStatus();
 }
 
 // The server creates the tablespace links from tablespace_map when recovery begins.
@@ -258,19 +283,60 @@ absl::Status Restore::CheckRoom() const {
                    : absl::ResourceExhaustedError(absl::StrCat("no room for the backup: ", room.message()));
 }
 
+void Restore::MakeResumable(Duration interval) {
+  const std::string backup = plan_.backup.Chain().front()->Folder(plan_.archive);
+  log_.emplace(beside_ + ".resume", absl::StrCat(store_->Describe(), "/", backup, " into ", dir_), interval);
+}
+
+bool Restore::Resume() {
+  const std::optional<ResumePoint> point = log_ ? log_->Load() : std::nullopt;
+  point_ = point.value_or(ResumePoint());
+  return resumed_ = point.has_value();
+}
+
+absl::Status Restore::SavePoint() {
+  if (!log_) return absl::OkStatus();
+  for (const std::string& dir : {dir_, TablespaceDir()}) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(dir));
+  return log_->Save(point_);
+}
+
+absl::Status Restore::EndLog() {
+  if (log_) MAINSTAY_RETURN_IF_ERROR(log_->Remove());
+  log_.reset();
+  return absl::OkStatus();
+}
+
+absl::Status Restore::Prepare() {
+  MAINSTAY_RETURN_IF_ERROR(MakeEmpty(WalDir()));
+  if (resumed_) {  // there was room when it began
+    MAINSTAY_RETURN_IF_ERROR(MakeDirs(TablespaceDir(), 0700));
+  } else {
+    for (const std::string& dir : {dir_, TablespaceDir()}) MAINSTAY_RETURN_IF_ERROR(MakeEmpty(dir));
+    MAINSTAY_RETURN_IF_ERROR(CheckRoom());
+  }
+  return log_ ? log_->Open() : absl::OkStatus();
+}
+
 absl::Status Restore::Fetch(const std::function<void(const RestoreProgress&)>& tell) {
   tell_ = tell;
-  progress_ = {"", 0, plan_.stored_bytes()};
-  for (const std::string& dir : {dir_, WalDir(), TablespaceDir()}) MAINSTAY_RETURN_IF_ERROR(MakeEmpty(dir));
-  MAINSTAY_RETURN_IF_ERROR(CheckRoom());
-  for (const BackupInfo* backup : plan_.backup.Chain()) MAINSTAY_RETURN_IF_ERROR(FetchBackup(*backup));
+  progress_ = {"", point_.stored_bytes, plan_.stored_bytes()};
+  MAINSTAY_RETURN_IF_ERROR(Prepare());
+  for (const BackupInfo* backup : plan_.backup.Chain()) {
+    const absl::Status fetched = FetchBackup(*backup);
+    // The cause may be that parts of another program do not begin with a frame, so the next try starts over.
+    if (resumed_ && absl::IsDataLoss(fetched)) MAINSTAY_RETURN_IF_ERROR(EndLog());
+    MAINSTAY_RETURN_IF_ERROR(fetched);
+  }
+  MAINSTAY_RETURN_IF_ERROR(SavePoint());
+  progress_.doing = "copying WAL";
+  MAINSTAY_RETURN_IF_ERROR(FetchWal());
+  MAINSTAY_RETURN_IF_ERROR(EndLog());
   if (!plan_.backup.builds_on.empty()) MAINSTAY_RETURN_IF_ERROR(StripIncrementalLabel(dir_));
   MAINSTAY_RETURN_IF_ERROR(MoveTablespaces());
   MAINSTAY_ASSIGN_OR_RETURN(conf_repairs_, engine::postgres::RepairRestoredConf(dir_));
   if (unlink((dir_ + "/standby.signal").c_str()) != 0 && errno != ENOENT)  // of a standby's backup
     return ErrnoStatus(errno, "deleting", dir_ + "/standby.signal");
-  progress_.doing = "copying WAL";
-  return FetchWal();
+  return absl::OkStatus();
 }
 
 absl::Status Restore::Run(const std::function<void(const RestoreProgress&)>& tell) {

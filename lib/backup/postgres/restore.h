@@ -4,6 +4,7 @@
 //   DIR                  the data, with recovery.signal, and the recovery's settings in postgresql.auto.conf
 //   DIR.wal              the WAL; may be deleted once the server has opened
 //   DIR.tablespaces/OID  tablespaces
+//   DIR.resume           with MakeResumable: how far it is (resume_log.h), until all is copied
 //
 // The target timeline is the one on which recovery stops: with a later one the server would write a history
 // whose positions fall (history.h).
@@ -12,7 +13,7 @@
 //
 // Errors: FailedPrecondition (one of these directories is not empty); ResourceExhausted (no room); DataLoss
 // (a damaged object); those of the storage and files. A failed restore leaves its files for inspection, and
-// the next one refuses to overwrite them.
+// the next one refuses to overwrite them, unless it resumes.
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_RESTORE_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_RESTORE_H_
 
@@ -24,6 +25,7 @@
 
 #include "absl/status/status.h"
 #include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/resume_log.h"
 #include "lib/backup/postgres/wal_reader.h"
 #include "lib/backup/zstd.h"
 #include "lib/base/file.h"
@@ -52,6 +54,11 @@ class Restore {
         timeline_(plan_.backup.timeline) {}
   // Downloading WAL leaves this much free on the volume, which a running server shares.
   void KeepFree(uint64_t bytes) { keep_free_ = bytes; }
+  // Saves from time to time how far the full backup is unpacked. Not with `folders`.
+  void MakeResumable(Duration interval = std::chrono::seconds(10));
+  // After MakeResumable. True: the directories hold an interrupted restore of the same full backup, and Run will
+  // go on with it once the caller has emptied WalDir(). Increments and WAL are always copied anew.
+  bool Resume();
   absl::Status Run(const std::function<void(const RestoreProgress&)>& tell);
   // Downloads only the data and the WAL; the caller writes Settings() and recovery.signal.
   absl::Status Fetch(const std::function<void(const RestoreProgress&)>& tell);
@@ -71,6 +78,9 @@ class Restore {
   absl::Status MakeEmpty(const std::string& dir) const;
   absl::Status CheckRoom() const;
   ObjectReader::Options Reading();
+  absl::Status Prepare();
+  absl::Status SavePoint();
+  absl::Status EndLog();
   absl::Status ReadStream(const BackupInfo& backup, const BackupStream& stream, const Sink& sink);
   absl::Status Unpack(const BackupInfo& backup, const BackupStream& stream, const std::string& dir);
   absl::Status FetchBackup(const BackupInfo& backup);
@@ -95,6 +105,10 @@ class Restore {
   std::vector<std::string> conf_repairs_;
   std::function<void(const RestoreProgress&)> tell_;
   RestoreProgress progress_;
+  std::optional<ResumeLog> log_;  // until the unpacked files begin to change
+  bool resumed_ = false;
+  ResumePoint point_;  // after the last complete entry; without log_, always at the start of a stream
+  ResumePoint part_;   // the start of the part that is being unpacked
   std::optional<engine::postgres::WalScan> scan_;  // of the WAL that was copied
 };
 

@@ -96,18 +96,23 @@ absl::StatusOr<TarEntry> ParseTarHeader(absl::string_view block) {
 absl::Status TarReader::Open(const TarEntry& entry) {
   path_ = entry.name.empty() ? dir_ : absl::StrCat(dir_, "/", entry.name);
   MAINSTAY_RETURN_IF_ERROR(CheckNoSymlinkInPath(dir_, entry.name));
-  if (entry.kind == TarEntry::Kind::kDirectory) return MakeDirs(path_, 0700);
+  if (entry.kind == TarEntry::Kind::kDirectory) {
+    MAINSTAY_RETURN_IF_ERROR(MakeDirs(path_, 0700));
+    return CloseEntry();
+  }
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(DirName(path_), 0700));
+  if (replace_ && unlink(path_.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, "deleting", path_);
   if (entry.kind == TarEntry::Kind::kLink) {
     if (symlink(entry.target.c_str(), path_.c_str()) != 0) return ErrnoStatus(errno, "making link", path_);
-    return absl::OkStatus();
+    return CloseEntry();
   }
   left_ = entry.size;
   padding_ = (kTarBlock - entry.size % kTarBlock) % kTarBlock;
+  next_ += left_ + padding_;
   const std::optional<std::string> changed =
       former_.dir.empty() ? std::nullopt : NameOfIncrement(entry.name, former_.tablespace);
   MAINSTAY_RETURN_IF_ERROR(changed ? OpenIncrement(*changed, entry.size) : OpenFile(entry));
-  return left_ == 0 ? CloseFile() : absl::OkStatus();
+  return left_ == 0 ? CloseEntry() : absl::OkStatus();
 }
 
 absl::Status TarReader::OpenFile(const TarEntry& entry) {
@@ -141,11 +146,11 @@ absl::Status TarReader::OpenIncrement(const std::string& name, uint64_t size) {
   return absl::OkStatus();
 }
 
-absl::Status TarReader::CloseFile() {
+absl::Status TarReader::CloseEntry() {
   const absl::Status complete = changes_ ? changes_->Finish() : absl::OkStatus();
   changes_.reset();
   file_.reset();
-  return complete;
+  return complete.ok() && on_entry_ ? on_entry_(path_, next_) : complete;
 }
 
 absl::Status TarReader::Write(absl::string_view piece) {
@@ -159,7 +164,7 @@ absl::Status TarReader::Write(absl::string_view piece) {
         sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
       left_ -= mine.size();
       piece.remove_prefix(mine.size());
-      if (left_ == 0) MAINSTAY_RETURN_IF_ERROR(CloseFile());
+      if (left_ == 0) MAINSTAY_RETURN_IF_ERROR(CloseEntry());
     } else if (padding_ > 0) {
       const size_t skip = static_cast<size_t>(std::min<uint64_t>(padding_, piece.size()));
       padding_ -= skip;
@@ -171,6 +176,7 @@ absl::Status TarReader::Write(absl::string_view piece) {
       if (block_.size() < kTarBlock) continue;
       MAINSTAY_ASSIGN_OR_RETURN(const TarEntry entry, ParseTarHeader(block_));
       block_.clear();
+      next_ += kTarBlock;
       ended_ = entry.kind == TarEntry::Kind::kEnd;
       if (!ended_) MAINSTAY_RETURN_IF_ERROR(Open(entry));
     }

@@ -17,6 +17,7 @@
 #define MAINSTAY_LIB_BACKUP_POSTGRES_TAR_READER_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -50,6 +51,16 @@ class TarReader {
  public:
   explicit TarReader(std::string dir, FormerBackup former = {})
       : dir_(std::move(dir)), former_(std::move(former)) {}
+  // `on_entry` is called when an entry is complete, with its path and the position of the next one in the tar.
+  using OnEntry = std::function<absl::Status(const std::string& path, uint64_t next)>;
+  void Watch(OnEntry on_entry) { on_entry_ = std::move(on_entry); }
+  // Goes on after an interruption: Write gets the tar from `from` on, and the first entry to unpack begins at
+  // `entry`. What exists of that and later entries is replaced.
+  void Resume(uint64_t from, uint64_t entry) {
+    next_ = entry;
+    padding_ = entry - from;
+    replace_ = true;
+  }
   absl::Status Write(absl::string_view piece);
   // The last entry must have ended.
   absl::Status Finish();
@@ -58,7 +69,7 @@ class TarReader {
   absl::Status Open(const TarEntry& entry);
   absl::Status OpenFile(const TarEntry& entry);
   absl::Status OpenIncrement(const std::string& name, uint64_t size);
-  absl::Status CloseFile();
+  absl::Status CloseEntry();
 
   const std::string dir_;
   const FormerBackup former_;
@@ -68,7 +79,9 @@ class TarReader {
   std::string path_;                        // of file_
   uint64_t left_ = 0;                       // of its content
   uint64_t padding_ = 0;                    // after it
-  bool ended_ = false;
+  uint64_t next_ = 0;                       // where the next header begins
+  bool ended_ = false, replace_ = false;
+  OnEntry on_entry_;
 };
 
 }  // namespace mainstay::backup
