@@ -11,6 +11,7 @@ from typing import Callable
 from backup_server import TlsMinio
 
 STEP = 1 << 20
+splice: Callable[[int, int, int], int] = getattr(os, "splice")  # mypy does not know it
 
 
 def forward(source: socket.socket, to: socket.socket, before: Callable[[], None]) -> None:
@@ -18,10 +19,10 @@ def forward(source: socket.socket, to: socket.socket, before: Callable[[], None]
     out, into = os.pipe()
     with contextlib.suppress(OSError):  # a client may leave at any time
         fcntl.fcntl(into, fcntl.F_SETPIPE_SZ, STEP)
-        while size := os.splice(source.fileno(), into, STEP):
+        while size := splice(source.fileno(), into, STEP):
             before()
             while size:
-                size -= os.splice(out, to.fileno(), size)
+                size -= splice(out, to.fileno(), size)
     with contextlib.suppress(OSError):
         to.shutdown(socket.SHUT_RDWR)
     os.close(out)
@@ -30,6 +31,7 @@ def forward(source: socket.socket, to: socket.socket, before: Callable[[], None]
 
 class FarMinio(TlsMinio):
     """Once it has started, `port` is the relay's. That cannot read TLS: a request is what a client sends after an answer, so a handshake is late too."""
+    port: int
 
     def __init__(self, folder: pathlib.Path) -> None:
         super().__init__(folder)
