@@ -143,6 +143,7 @@ groups:
     expr: |-
       max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap{job="mainstay-postgresql"}[2m])) == 1
       unless time() - max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_oldest_restorable_timestamp_seconds{job="mainstay-postgresql"}[2m])) > 86400
+      unless max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap_by_restore{job="mainstay-postgresql"}[2m])) == 1
     labels:
       severity: warning
       topic: gap

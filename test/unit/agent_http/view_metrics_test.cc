@@ -94,6 +94,7 @@ TEST_F(BackupMetricsTest, EachProblemRaisesItsOwnMetric) {
   const int64_t long_ago_ms = now_ms_ - 3 * kHourMs;
   expect("mainstay_archive_failing", archive_.problem, "403");
   expect("mainstay_archive_gap", archive_.gap, "slot_wal_cap");
+  expect("mainstay_archive_gap_by_restore", archive_.gap_by_restore, true);
   expect("mainstay_archive_storage_overwrites", archive_.overwrites, true);
   expect("mainstay_backup_failing", archive_.backup_problem, "403");
   expect("mainstay_backup_failing", archive_.not_expired, "403");
