@@ -78,6 +78,8 @@ class AlertCase(unittest.TestCase):
     def setUp(self):
         say(f"{self.id()}: starts")
         self.settle()
+        # Until then the cluster counts as a first install, which raises no alarm.
+        self.wait("Prometheus has seen it take writes", lambda: len(self.prometheus.query("max by (namespace) (mainstay_writable) == 1")) == 2)
         self.seen = len(self.prometheus.received)
 
     def tearDown(self):
