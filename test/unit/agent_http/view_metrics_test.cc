@@ -85,6 +85,13 @@ TEST_F(BackupMetricsTest, AnIdleArchiveDoesNotLag) {
   EXPECT_GE(Samples().at("mainstay_archive_lag_seconds"), 290);
 }
 
+TEST_F(BackupMetricsTest, TheGapOfARestoreIsToldApart) {
+  archive_.gap = "why";
+  EXPECT_EQ(Samples().at("mainstay_archive_gap_by_restore"), 0);
+  archive_.gap_by_restore = true;
+  EXPECT_EQ(Samples().at("mainstay_archive_gap_by_restore"), 1);
+}
+
 TEST_F(BackupMetricsTest, EachProblemRaisesItsOwnMetric) {
   const auto expect = [&]<typename T>(const char* metric, T& field, const std::type_identity_t<T>& bad) {
     const T good = std::exchange(field, bad);
@@ -94,7 +101,6 @@ TEST_F(BackupMetricsTest, EachProblemRaisesItsOwnMetric) {
   const int64_t long_ago_ms = now_ms_ - 3 * kHourMs;
   expect("mainstay_archive_failing", archive_.problem, "403");
   expect("mainstay_archive_gap", archive_.gap, "slot_wal_cap");
-  expect("mainstay_archive_gap_by_restore", archive_.gap_by_restore, true);
   expect("mainstay_archive_storage_overwrites", archive_.overwrites, true);
   expect("mainstay_backup_failing", archive_.backup_problem, "403");
   expect("mainstay_backup_failing", archive_.not_expired, "403");
