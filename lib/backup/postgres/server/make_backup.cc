@@ -1,8 +1,10 @@
 #include "lib/backup/postgres/server/make_backup.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <optional>
+#include <thread>
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/postgres/file_list.h"
@@ -186,8 +188,6 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
   info.archive = archive.id;
   info.from_standby = rows.truth(0, 0);
   info.server_version = server.version;
-  info.started_ms = UnixMillis();
-  info.id = NewId(info.started_ms);
   info.keys = KeyFingerprints(options_.parts.recipients);
   std::vector<BackupInfo> complete;
   if (options_.full_interval != Duration::zero() &&
@@ -195,6 +195,12 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
     MAINSTAY_ASSIGN_OR_RETURN(complete,
                               ReadBackups(store_, archive.Folder(), BootClock().Now() + kPartPatience));
   }
+  // Ids are in order only by the second, and an increment must come after the backup that it builds on.
+  if (const int64_t now_ms = UnixMillis();
+      !complete.empty() && complete.back().started_ms / 1000 == now_ms / 1000)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1000 - now_ms % 1000));
+  info.started_ms = UnixMillis();
+  info.id = NewId(info.started_ms);
   const NextBackup next =
       PlanNextBackup(complete, server, info.started_ms, options_.full_interval, info.keys);
   why_full_ = next.why_full;
