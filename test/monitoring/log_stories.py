@@ -139,7 +139,7 @@ def postgresql():
         own_passwords("second")
         camera.wait('"class":"ROLE"', "mainstay_repl")
         c.wait_probes(c.members, 20)
-        yield camera.scene("new passwords for the declared role and for the agents")
+        yield camera.scene("new passwords for the declared role and for the agents", review=["secrets/reader was written anew...", "secrets/mounted was written anew..."])
 
         p.overrides["postgresql/parameters"]["work_mem"] = "7MB"
         p.write_config()
@@ -216,6 +216,8 @@ def redis():
     with ObservedCluster(name="sessions", profile="fast") as c:
         camera = watch(c, "web")
         c.start()
+        # A new server gets the clients' users a moment after it listens, and the harness logs in as one of them.
+        c.wait("all members are ready", lambda: all(m.http("/readyz")[0] == 200 for m in c.members), 120)
         c.wait_ready(120).ask("SET", "before", "1")
         c.wait_probes(c.members, 12)
         yield camera.scene("a first start, and a quiet time")
