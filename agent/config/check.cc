@@ -129,6 +129,9 @@ class Checker {
       if (!name.empty() && !IsDns(name, 253, true))
         add_(path, name, "is not a valid object name", "use at most 253 of a-z, 0-9, - and .");
     }
+    if (!k.primary_service().empty() && !IsDns(k.primary_service(), 63, false))
+      add_("kubernetes.primary_service", k.primary_service(), "is not a valid name of a Service",
+           "write it without its namespace, with at most 63 of a-z, 0-9 and -");
     if (!IsLabelKey(k.role_label()))
       add_("kubernetes.role_label", k.role_label(), "is not a valid label key",
            "write it as mainstay.io/role");

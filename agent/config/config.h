@@ -47,6 +47,7 @@ struct KubernetesConfig {
   std::string kubeconfig;  // "" : in-cluster
   std::string pod;         // default: the member's name
   std::string role_label;
+  std::string primary_service;  // "" : labels alone move it
   bool events = true;
   friend bool operator==(const KubernetesConfig&, const KubernetesConfig&) = default;
 };

@@ -87,6 +87,7 @@ KubernetesConfig ToKubernetes(const v1::AgentConfig& m) {
   out.kubeconfig = k.kubeconfig();
   out.pod = k.pod().empty() ? m.name() : k.pod();
   out.role_label = k.role_label();
+  out.primary_service = k.primary_service();
   out.events = k.events();
   return out;
 }

@@ -18,7 +18,7 @@ void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
     pod_ending_ = true;
     // Reserve time for the handover before the shim stops the database.
     const Duration handover = options_.settings->handover + std::chrono::seconds(2);
-    pod_end_.Begin(facts.stop_at.is_past() ? MonoTime() : facts.stop_at - handover);
+    pod_end_.Begin(facts.stop_at.is_past() ? MonoTime() : facts.stop_at - handover, state_.lead);
   } else if (pod_ending_ && !facts.ending && other_shim) {
     pod_end_.Withdraw();
     pod_ending_ = pod_waited_ = pod_end_reported_ = shut_down_ = false;

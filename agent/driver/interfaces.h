@@ -76,6 +76,11 @@ class RolePublisher {
     members.clear();  // unknown for all of them
     std::exchange(done, nullptr)(std::move(members));
   }
+  // Finds out how long a primary whose pod has just begun to terminate should serve on, so that its Service
+  // follows the handover at once. `done` runs on any thread.
+  virtual void AskHandoverDelay(std::function<void(Duration)> done) {
+    std::exchange(done, nullptr)(Duration::zero());
+  }
 };
 // For clusters without Kubernetes: publishes nothing.
 class NoRolePublisher : public RolePublisher {

@@ -7,12 +7,25 @@ namespace mainstay::agent {
 
 constexpr Duration kPodEndPollInterval = std::chrono::milliseconds(500);
 
-void PodTermination::Begin(MonoTime latest) {
+void PodTermination::Begin(MonoTime latest, bool leads) {
   Withdraw();
   latest_ = latest;
   waiting_ = true;
   said_ = false;
-  Poll();
+  if (!leads) return Poll();
+  const MonoTime began = loop_->Now();
+  PollAt(began + kPodEndPollInterval);  // in case the API server does not answer
+  publisher_->AskHandoverDelay(
+      [self = std::weak_ptr(self_), loop = loop_, round = round_, began](Duration delay) {
+        loop->Post([self, round, at = began + delay] {
+          if (const auto end = self.lock(); end && (*end)->round_ == round) (*end)->PollAt(at);
+        });
+      });
+}
+
+void PodTermination::PollAt(MonoTime at) {
+  loop_->Cancel(timer_);
+  timer_ = loop_->At(std::min(latest_, at), [this] { Poll(); });
 }
 
 void PodTermination::Withdraw() {
@@ -31,7 +44,7 @@ void PodTermination::Poll() {
   }
   // If the API server does not answer in time, assume that none of them is leaving.
   const uint64_t round = ++round_;
-  timer_ = loop_->At(std::min(latest_, loop_->Now() + std::chrono::seconds(3)), [this] { Poll(); });
+  PollAt(loop_->Now() + std::chrono::seconds(3));
   const std::weak_ptr<PodTermination*> self = self_;
   Loop* const loop = loop_;
   publisher_->AskLeaving(unwell, [self, loop, round](std::vector<election::Name> leaving) {
@@ -47,14 +60,13 @@ void PodTermination::OnPodsListed(uint64_t round, const std::vector<election::Na
   std::erase_if(whom, [&](const election::Name& name) {
     return std::find(leaving.begin(), leaving.end(), name) != leaving.end();
   });
-  loop_->Cancel(std::exchange(timer_, 0));
   if (whom.empty()) {
     Withdraw();
     callbacks_.go();
     return;
   }
   if (!std::exchange(said_, true)) callbacks_.waits(whom);
-  timer_ = loop_->At(std::min(latest_, loop_->Now() + kPodEndPollInterval), [this] { Poll(); });
+  PollAt(loop_->Now() + kPodEndPollInterval);
 }
 
 }  // namespace mainstay::agent

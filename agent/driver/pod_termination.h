@@ -3,10 +3,11 @@
 // highest ordinal regardless of the state of the lower ones.
 //
 //   PodTermination end(loop, publisher, {.unwell = ..., .waits = ..., .go = ...});
-//   end.Begin(latest);  // on termination; calls `go` when all others are healthy, or at `latest`
-//   end.Withdraw();     // only the container was restarted
+//   end.Begin(latest, leads);  // on termination; calls `go` when all others are healthy, or at `latest`
+//   end.Withdraw();            // only the container was restarted
 //
 // It does not wait for members whose pods are terminating too: then the cluster is being shut down.
+// A primary first serves on for as long as RolePublisher::AskHandoverDelay says.
 //
 // Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_DRIVER_POD_TERMINATION_H_
@@ -33,10 +34,11 @@ class PodTermination {
       : loop_(loop), publisher_(publisher), callbacks_(std::move(told)) {}
   ~PodTermination() { Withdraw(); }
 
-  void Begin(MonoTime latest);
+  void Begin(MonoTime latest, bool leads);
   void Withdraw();
 
  private:
+  void PollAt(MonoTime at);
   void Poll();
   void OnPodsListed(uint64_t round, const std::vector<election::Name>& leaving);
 
@@ -45,7 +47,7 @@ class PodTermination {
   const Callbacks callbacks_;
   // The publisher's callback holds this weakly, so a late answer is dropped.
   std::shared_ptr<PodTermination*> self_ = std::make_shared<PodTermination*>(this);
-  uint64_t round_ = 0;  // identifies the latest AskLeaving call; older answers are ignored
+  uint64_t round_ = 0;  // identifies the latest question to the publisher; older answers are ignored
   TimerId timer_ = 0;
   MonoTime latest_;
   bool waiting_ = false, said_ = false;

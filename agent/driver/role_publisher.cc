@@ -18,6 +18,10 @@ namespace {
 constexpr char kPrimary[] = "primary";
 constexpr size_t kMaxEvents = 16;
 constexpr int kEventTries = 3;
+// A deletion changes the endpoints itself, and in a rolling update so did the pod before it, a moment ago.
+// kube-proxy rests for a second after each. A short grace period is needed for the handover.
+constexpr Duration kHandoverDelay = std::chrono::seconds(2);
+constexpr Duration kLeastGraceForDelay = std::chrono::seconds(15);
 
 std::string LabelOf(election::Role role) {
   switch (role) {
@@ -91,21 +95,34 @@ struct LabelPublisher::Shared {
   std::deque<Pending> events;
   MonoTime next_check = MonoTime::Never();
   MonoTime relabel = MonoTime::Never();
-  bool touch = false;                                        // RefreshMountedFiles was called
-  std::vector<std::string> maybe_leaving;                    // AskLeaving's question
+  bool pin = false, unpin = false;         // due now
+  bool pinned = false;                     // an own pin may be in force
+  MonoTime unpin_at = MonoTime::Never();   // the end of an own pin
+  MonoTime pin_check = MonoTime::Never();  // when to look for one that was left behind, or came late
+  std::function<void(Duration)> delay;     // AskHandoverDelay's callback; empty: none
+  bool touch = false;                      // RefreshMountedFiles was called
+  std::vector<std::string> maybe_leaving;  // AskLeaving's question
   std::function<void(std::vector<election::Name>)> leaving;  // its callback; empty: none
   std::string problem;                                       // why the labels could not be updated
   bool stopping = false;
   bool done = false;
 
-  bool Idle() const { return off.empty() && said && events.empty() && !touch && !leaving; }
+  bool Idle() const {
+    return off.empty() && said && events.empty() && !touch && !leaving && !delay && !pin && !unpin;
+  }
   MonoTime Deadline() const { return BootClock().Now() + options.call_timeout; }
 
   void Periodic(MonoTime now) {
     if (now >= undo_at) {
       label = rest;
       said = !label.has_value();
+      unpin = options.pins_service;
       undo_at = MonoTime::Never();
+    }
+    for (MonoTime* at : {&unpin_at, &pin_check}) {
+      if (now < *at) continue;
+      unpin = options.pins_service;
+      *at = MonoTime::Never();
     }
     if (role != election::Role::kPrimary) return;
     if (now >= next_check) {
@@ -114,6 +131,7 @@ struct LabelPublisher::Shared {
     }
     if (now >= relabel) {
       said = false;
+      unpin = options.pins_service;
       relabel = now + options.relabel;
     }
   }
@@ -135,6 +153,43 @@ struct LabelPublisher::Shared {
     return status;
   }
 
+  // Tried once: if it fails, the labels move the Service.
+  void PinService(std::unique_lock<std::mutex>& lock) {
+    if (!std::exchange(pin, false) || label != election::Role::kPrimary) return;
+    lock.unlock();
+    const absl::Status status = api->PinService(BootClock().Now() + options.pin_timeout);
+    lock.lock();
+    pinned = pinned || !absl::IsPermissionDenied(status);
+    if (status.ok()) {
+      wake.wait_for(lock, options.pin_lead, [this] { return stopping; });
+      unpin_at = BootClock().Now() + options.pin_hold;
+    } else {
+      Log(LogLevel::kWarn, "kubernetes",
+          "the primary's Service could not be moved in one step: clients may wait a second longer",
+          {{"error", status}});
+    }
+    unpin = !status.ok();  // the former primary's pin may be in the way
+  }
+  absl::Status UnpinService(std::unique_lock<std::mutex>& lock) {
+    if (!std::exchange(unpin, false)) return absl::OkStatus();
+    lock.unlock();
+    absl::Status status = api->UnpinService(Deadline());
+    lock.lock();
+    // Without the right no member has pinned it, as while a release is rolled back.
+    if (absl::IsPermissionDenied(status) && !pinned) return absl::OkStatus();
+    unpin = !status.ok();
+    pinned = pinned && unpin;
+    return status;
+  }
+
+  void AnswerDelay(std::unique_lock<std::mutex>& lock) {
+    const auto answer = std::exchange(delay, nullptr);
+    lock.unlock();
+    const absl::StatusOr<Duration> grace = api->GracePeriod(Deadline());
+    answer(grace.value_or(Duration::zero()) >= kLeastGraceForDelay ? kHandoverDelay : Duration::zero());
+    lock.lock();
+  }
+
   void AnswerLeaving(std::unique_lock<std::mutex>& lock) {
     const auto answer = std::exchange(leaving, nullptr);
     const std::vector<std::string> pods = std::exchange(maybe_leaving, {});
@@ -148,18 +203,19 @@ struct LabelPublisher::Shared {
     lock.lock();
   }
 
-  // One round of API calls; `lock` is released during each call. Returns OK if none failed. The former
-  // primary's label and the own one change back to back, but kube-proxy may see the first change alone and
-  // then wait a second. Meanwhile the Service has no member, or two. Two are better if the former primary
+  // One round of API calls; `lock` is released during each call. Returns OK if none failed. Without a
+  // pin, kube-proxy may see the first change of a label alone and then wait a second. Meanwhile the Service has no member, or two. Two are better if the former primary
   // rejects clients at once: every other attempt succeeds. An unresponsive one would make them wait.
   absl::Status Round(std::unique_lock<std::mutex>& lock) {
     absl::Status worst;
+    PinService(lock);
     if (own_first) worst.Update(SetOwnLabel(lock));
     const std::vector<std::string> taken = off;
     for (size_t i = 0; i < std::max<size_t>(taken.size(), 1); ++i) {
       if (i < taken.size()) worst.Update(RemoveRoleLabel(lock, taken[i]));
       if (i == 0) worst.Update(SetOwnLabel(lock));
     }
+    worst.Update(UnpinService(lock));
     problem = std::string(worst.message());
     if (std::exchange(touch, false)) {
       lock.unlock();
@@ -170,6 +226,7 @@ struct LabelPublisher::Shared {
             "cannot annotate the pod: a changed ConfigMap may take a minute or two to arrive",
             {{"error", status}});
     }
+    if (delay) AnswerDelay(lock);
     if (leaving) AnswerLeaving(lock);
     while (!events.empty()) {
       Pending pending = std::move(events.front());
@@ -189,11 +246,13 @@ struct LabelPublisher::Shared {
     LogLimiter limiter(std::chrono::seconds(10));
     Backoff backoff(options.retry_least, options.retry_most);
     std::unique_lock<std::mutex> lock(mutex);
-    while (!stopping || !Idle()) {
+    while (!stopping || !Idle() || pinned) {
       const MonoTime now = BootClock().Now();
+      unpin = unpin || (stopping && pinned);
       Periodic(now);
       if (Idle()) {
-        const MonoTime next = std::min({undo_at, next_check, relabel, now + std::chrono::minutes(1)});
+        const MonoTime next =
+            std::min({undo_at, next_check, relabel, unpin_at, pin_check, now + std::chrono::minutes(1)});
         wake.wait_for(lock, next - now, [this] { return stopping || !Idle(); });
         continue;
       }
@@ -231,6 +290,7 @@ void LabelPublisher::Opening(const std::vector<election::Name>& others, bool rel
   s.label = election::Role::kPrimary;
   s.said = false;
   s.own_first = released;
+  s.pin = s.options.pins_service;
   s.undo_at = BootClock().Now() + s.options.undo;
   s.wake.notify_all();
 }
@@ -258,6 +318,7 @@ void LabelPublisher::Publish(const RoleUpdate& news) {
   s.off.clear();  // left from an opening that failed
   s.problem.clear();
   s.next_check = s.relabel = MonoTime::Never();
+  s.pin_check = now + s.options.recheck_after;
   if (news.role == election::Role::kPrimary) {
     s.off = s.others;
     s.next_check = now + s.options.recheck_after;
@@ -284,6 +345,13 @@ void LabelPublisher::AskLeaving(std::vector<election::Name> members,
   std::lock_guard<std::mutex> lock(shared_->mutex);
   shared_->maybe_leaving = std::move(members);
   shared_->leaving = std::move(done);
+  shared_->wake.notify_all();
+}
+
+void LabelPublisher::AskHandoverDelay(std::function<void(Duration)> done) {
+  if (!shared_->options.pins_service) return RolePublisher::AskHandoverDelay(std::move(done));
+  std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->delay = std::move(done);
   shared_->wake.notify_all();
 }
 

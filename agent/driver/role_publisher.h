@@ -7,7 +7,9 @@
 //
 // Level-triggered: it keeps the desired state and retries until it is reached. Just before the database is
 // opened, it removes the label `primary` from the former primary (whose agent may be frozen) and sets it
-// here, within milliseconds, so that the Service changes once: kube-proxy waits a second between two changes.
+// here. That changes endpoints three times, and kube-proxy waits a second after the first. So the primary's
+// Service is first pinned to this pod, which is one change, and selects the label again once that is right.
+// Every member that publishes a role later undoes a pin that was left behind.
 // The database accepts no write until it is open, and early sessions survive the promotion. If the opening
 // fails, the label is reverted. A later recheck of the other pods corrects delayed label writes, and the own
 // label is rewritten periodically in case it was edited by hand. Nothing waits for this class: a promotion
@@ -36,13 +38,17 @@ class LabelPublisher : public RolePublisher, public Part {
   struct Options {
     std::string self;  // own pod
     bool events = true;
+    bool pins_service = false;
     Duration call_timeout = std::chrono::seconds(2);
     Duration retry_least = std::chrono::milliseconds(200);
     Duration retry_most = std::chrono::seconds(5);
     Duration undo = std::chrono::seconds(15);  // revert an Opening that no Publish follows
     Duration leave = std::chrono::seconds(3);  // time for the next primary to remove our `primary` label
-    Duration recheck_after = std::chrono::seconds(10);  // recheck the others' labels after a promotion
-    Duration relabel = std::chrono::minutes(10);        // rewrite the own label while primary
+    Duration recheck_after = std::chrono::seconds(10);      // recheck the others' labels after a promotion
+    Duration relabel = std::chrono::minutes(10);            // rewrite the own label while primary
+    Duration pin_timeout = std::chrono::milliseconds(500);  // the labels wait for the pin no longer
+    Duration pin_lead = std::chrono::milliseconds(200);  // for the pin to reach kube-proxy before the labels
+    Duration pin_hold = std::chrono::seconds(1);         // for the labels to reach the endpoints' controller
   };
   LabelPublisher(std::unique_ptr<PodApi> api, Options options);
   ~LabelPublisher() override;
@@ -52,6 +58,7 @@ class LabelPublisher : public RolePublisher, public Part {
   void Warn(const std::string& reason, const std::string& note) override;
   void AskLeaving(std::vector<election::Name> members,
                   std::function<void(std::vector<election::Name>)> done) override;
+  void AskHandoverDelay(std::function<void(Duration)> done) override;
   std::string Problem() const override;
 
   // Makes the kubelet update mounted ConfigMaps now, by touching the pod; otherwise that takes a minute or

@@ -33,8 +33,9 @@ void PostPodEvent(const Config& config, const std::string& reason, const std::st
   if (config.lock == LockKind::kFile || !k.events || k.pod.empty()) return;
   absl::Status posted;
   if (const auto client = BuildKubeClient(config); client.ok()) {
-    KubePodApi pod(client->get(),
-                   {.ns = (*client)->config().ns, .pod = k.pod, .uid = config.uid, .role_label = ""});
+    KubePodApi pod(
+        client->get(),
+        {.ns = (*client)->config().ns, .pod = k.pod, .uid = config.uid, .role_label = "", .service = ""});
     posted = pod.PostEvent({reason, Cut(note, kMaxNote), /*warning=*/true}, BootClock().Now() + kPatience);
   } else {
     posted = client.status();

@@ -1,11 +1,17 @@
 #include "agent/runtime/kube_pod_api.h"
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "lib/base/wall_clock.h"
 #include "lib/kube/client.h"
 
 namespace mainstay::agent {
 namespace {
+
+constexpr char kPodNameLabel[] = "statefulset.kubernetes.io/pod-name";
+
+// A label's key as the last part of a JSON pointer.
+std::string Escaped(const std::string& key) { return absl::StrReplaceAll(key, {{"~", "~0"}, {"/", "~1"}}); }
 
 absl::Status ToStatus(const kube::Result& result) {
   return result.ok() ? absl::OkStatus() : absl::UnavailableError(result.error.message);
@@ -25,6 +31,10 @@ kube::Resource KubePodApi::Pod(const std::string& pod) const {
   return {"", "v1", options_.ns, "pods", pod, ""};
 }
 
+kube::Resource KubePodApi::Service() const {
+  return {"", "v1", options_.ns, "services", options_.service, ""};
+}
+
 absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role, MonoTime deadline) {
   const Json value = role.empty() ? Json(nullptr) : Json(role);
   const Json patch = {{"metadata", {{"labels", {{options_.role_label, value}}}}}};
@@ -32,8 +42,7 @@ absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role
 }
 
 absl::Status KubePodApi::RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) {
-  const std::string path =
-      "/metadata/labels/" + absl::StrReplaceAll(options_.role_label, {{"~", "~0"}, {"/", "~1"}});
+  const std::string path = "/metadata/labels/" + Escaped(options_.role_label);
   const Json patch =
       Json::array({{{"op", "test"}, {"path", path}, {"value", role}}, {{"op", "remove"}, {"path", path}}});
   const kube::Result result = client_->Patch(Pod(pod), kube::PatchType::kJson, patch, {.deadline = deadline});
@@ -44,6 +53,32 @@ absl::Status KubePodApi::RemoveRoleLabel(const std::string& pod, const std::stri
   if (!now.ok()) return OfPod(now);
   if (kube::TextAt(*now.object, "metadata", "labels", options_.role_label) != role) return absl::OkStatus();
   return ToStatus(result);
+}
+
+absl::Status KubePodApi::PinService(MonoTime deadline) {
+  const std::string role = "/spec/selector/" + Escaped(options_.role_label);
+  const std::string name = "/spec/selector/" + Escaped(kPodNameLabel);
+  const Json patch = Json::array({{{"op", "test"}, {"path", role}, {"value", "primary"}},
+                                  {{"op", "remove"}, {"path", role}},
+                                  {{"op", "add"}, {"path", name}, {"value", options_.pod}}});
+  const kube::Result result =
+      client_->Patch(Service(), kube::PatchType::kJson, patch, {.deadline = deadline});
+  if (!result.ok() && result.error.code == 403) return absl::PermissionDeniedError(result.error.message);
+  return ToStatus(result);
+}
+
+absl::Status KubePodApi::UnpinService(MonoTime deadline) {
+  const kube::Result now = client_->Get(Service(), {.deadline = deadline});
+  if (!now.ok() && now.error.code == 403) return absl::PermissionDeniedError(now.error.message);
+  if (!now.ok()) return IsGone(now) ? absl::OkStatus() : ToStatus(now);
+  const std::string pod = kube::TextAt(*now.object, "spec", "selector", kPodNameLabel);
+  if (pod.empty()) return absl::OkStatus();
+  const Json selector = {{kPodNameLabel, nullptr}, {options_.role_label, "primary"}};
+  const kube::Result result = client_->Patch(Service(), kube::PatchType::kMerge,
+                                             {{"spec", {{"selector", selector}}}}, {.deadline = deadline});
+  if (result.ok()) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat("the Service ", options_.service, " selects the pod ", pod,
+                                             " instead of the label: ", result.error.message));
 }
 
 absl::Status KubePodApi::PostEvent(const RoleEvent& event, MonoTime deadline) {
@@ -77,6 +112,16 @@ absl::StatusOr<bool> KubePodApi::IsLeaving(const std::string& pod, MonoTime dead
   if (!result.ok()) return ToStatus(result);
   const auto metadata = result.object->find("metadata");
   return metadata != result.object->end() && metadata->contains("deletionTimestamp");
+}
+
+absl::StatusOr<Duration> KubePodApi::GracePeriod(MonoTime deadline) {
+  const kube::Result result = client_->Get(Pod(options_.pod), {.deadline = deadline});
+  if (IsGone(result)) return Duration::zero();
+  if (!result.ok()) return ToStatus(result);
+  const Json::json_pointer grace("/metadata/deletionGracePeriodSeconds");
+  if (!result.object->contains(grace) || !result.object->at(grace).is_number_integer())
+    return Duration::zero();
+  return Duration(std::chrono::seconds(result.object->at(grace).get<int32_t>()));
 }
 
 absl::Status KubePodApi::Touch(const std::string& pod, MonoTime deadline) {

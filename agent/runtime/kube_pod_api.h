@@ -1,7 +1,7 @@
-// Implements PodApi with the Kubernetes API: patches the pod's role label and one annotation,
-// and creates Events (events.k8s.io/v1).
+// Implements PodApi with the Kubernetes API: patches the pod's role label, one annotation and the selector of
+// the primary's Service, and creates Events (events.k8s.io/v1).
 //
-// RBAC: get and patch on the members' pods (by resourceNames); create on events (events.k8s.io).
+// RBAC: get and patch on the members' pods and that Service (by resourceNames); create on events.
 // Thread rules: as PodApi. The client must outlive this object.
 #ifndef MAINSTAY_AGENT_RUNTIME_KUBE_POD_API_H_
 #define MAINSTAY_AGENT_RUNTIME_KUBE_POD_API_H_
@@ -25,18 +25,23 @@ class KubePodApi : public PodApi {
     std::string pod;         // own
     std::string uid;         // own; Events name it
     std::string role_label;  // "mainstay.io/role"
+    std::string service;     // of the primary
   };
   KubePodApi(kube::Client* client, Options options) : client_(client), options_(std::move(options)) {}
 
   absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) override;
   absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) override;
+  absl::Status PinService(MonoTime deadline) override;
+  absl::Status UnpinService(MonoTime deadline) override;
   absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) override;
   absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) override;
+  absl::StatusOr<Duration> GracePeriod(MonoTime deadline) override;
   absl::Status Touch(const std::string& pod, MonoTime deadline) override;
   void Interrupt() override;
 
  private:
   kube::Resource Pod(const std::string& pod) const;
+  kube::Resource Service() const;
 
   kube::Client* const client_;
   const Options options_;

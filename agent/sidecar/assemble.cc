@@ -59,11 +59,13 @@ std::unique_ptr<LabelPublisher> BuildLabelPublisher(const Config& config, kube::
   LabelPublisher::Options options;
   options.self = k.pod;
   options.events = k.events;
+  options.pins_service = !k.primary_service.empty();
   return std::make_unique<LabelPublisher>(
-      std::make_unique<KubePodApi>(
-          client,
-          KubePodApi::Options{
-              .ns = client->config().ns, .pod = k.pod, .uid = config.uid, .role_label = k.role_label}),
+      std::make_unique<KubePodApi>(client, KubePodApi::Options{.ns = client->config().ns,
+                                                               .pod = k.pod,
+                                                               .uid = config.uid,
+                                                               .role_label = k.role_label,
+                                                               .service = k.primary_service}),
       std::move(options));
 }
 

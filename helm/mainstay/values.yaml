@@ -180,6 +180,8 @@ rbac:
   create: true
   # -- How many pods the Role names, from <fullname>-0 on, so that scaling up to this number needs no RBAC change.
   maxMembers: 9
+  # -- The agents may patch the primary's Service, which then follows a new primary about a second sooner. Null: if `create` is true.
+  service: null
 
 serviceAccount:
   # -- Create the service account. false: the pods wait until there is one of that name.

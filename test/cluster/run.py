@@ -25,6 +25,7 @@ from cases import CASES, RABBITMQ, cases_of
 from engines import ENGINES
 from procs import now_ns
 from report import print_row, print_table, verdict, write_docs
+from slices import Slices
 from world import HEAL, LOGS, Failure, World
 
 BOUND = 60.0  # seconds until clients must write again, whatever was done
@@ -41,6 +42,7 @@ class Measure:
         self.cleanup = contextlib.ExitStack()
         self.load = None
         self.loads = []
+        self.slices = Slices(world.api).start()
         self.begin_again()
 
     def begin_again(self):
@@ -99,7 +101,17 @@ class Measure:
         except Failure as late:
             raise Failure(f"{late}; last errors: {self.load.last_error}") from late
 
+    def endpoints(self):
+        """Seconds from the fault until any Service had changed, and until the primary's had another member; nothing if it never had."""
+        changes = self.slices.since(self.at)
+        moved = [c.at for c in changes if c.service == self.world.release and set(c.pods) - {self.primary}]
+        if not self.primary or not moved:
+            return {}
+        self.say("endpoints: " + "; ".join(f"{(c.at - self.at) / 1e9:.3f} s {c.service} {','.join(c.pods) or '-'}" for c in changes if c.at < moved[0] + 1e9))
+        return {"first_endpoints_s": round((changes[0].at - self.at) / 1e9, 2), "endpoints_s": round((moved[0] - self.at) / 1e9, 2)}
+
     def close(self):
+        self.slices.stop()
         for load in self.loads:
             load.stop_event.set()
         for load in self.loads:
@@ -124,6 +136,7 @@ def judge(world, case, m, took):
     result = {"case": case.name, "what": case.function.__doc__, "goal_s": m.goal, "peer": world.engine.peer_of(case), "well_s": round(took, 1)}
     if m.at:
         result["closed_s"] = round(m.load.closed(m.at, m.until), 2)
+        result.update(m.endpoints())
         for kind in ("kept", "fresh", "pool")[:2 + bool(m.load.pools)]:
             gap, end = m.load.outage(kind, m.at, m.until)
             result.update({f"{kind}_s": round(gap, 2), f"{kind}_until_s": round(end, 2)})

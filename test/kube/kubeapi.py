@@ -45,9 +45,8 @@ class Api:
         """The same server with another identity."""
         return Api(self.server, self.ca, token, self.netns, self.timeout)
 
-    def request(self, method, path, body=None, kind="application/json", timeout=None):
-        """Status and body; for whom a refusal is an answer like any other."""
-        timeout = timeout or self.timeout
+    @contextlib.contextmanager
+    def _answer(self, method, path, body, kind, timeout):
         with shell.inside(self.netns) if self.netns else contextlib.nullcontext():
             raw = socket.create_connection((self.host, self.port), timeout=timeout)
         raw.settimeout(timeout)
@@ -62,7 +61,21 @@ class Api:
                 headers["Content-Type"] = kind
                 data = json.dumps(body).encode()
             connection.request(method, path, data, headers)
-            answer = connection.getresponse()
+            yield connection.getresponse()
+
+    def watch(self, path, seconds):
+        """The events of a collection, beginning with what it has, until the server ends the watch after so many seconds."""
+        with self._answer("GET", f"{path}?watch=true&resourceVersion=0&timeoutSeconds={seconds}", None, None, seconds + self.timeout) as answer:
+            if answer.status >= 400:
+                raise ApiError("GET", path, answer.status, answer.read())
+            for event in map(json.loads, answer):
+                if event["type"] == "ERROR":
+                    raise ApiError("GET", path, event["object"].get("code"), event["object"])
+                yield event
+
+    def request(self, method, path, body=None, kind="application/json", timeout=None):
+        """Status and body; for whom a refusal is an answer like any other."""
+        with self._answer(method, path, body, kind, timeout or self.timeout) as answer:
             text = answer.read()
         try:
             return answer.status, json.loads(text)

@@ -22,6 +22,7 @@ from harness import Cluster, Member  # noqa: E402  (layout adds its folder to th
 
 NAMESPACE = "db"
 FULL = "pg"  # the chart's name for everything, and of the cluster
+POD_NAME = "statefulset.kubernetes.io/pod-name"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
 RBAC = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{NAMESPACE}"
 
@@ -34,7 +35,7 @@ class KubeMember(Member):
         self.uid = cluster.make_pod(name)
         self.overrides.update({
             "uid": self.uid, "election/path": None, "election/lock": cluster.lock, "kubernetes/namespace": NAMESPACE,
-            "kubernetes/kubeconfig": self.kubeconfig, "kubernetes/lock_name": f"{FULL}-mainstay"})
+            "kubernetes/kubeconfig": self.kubeconfig, "kubernetes/lock_name": f"{FULL}-mainstay", "kubernetes/primary_service": FULL})
         self.write_token(cluster.token())
         self.write(self.kubeconfig, f"""apiVersion: v1
 kind: Config
@@ -67,6 +68,7 @@ class KubeCluster(Cluster):
             self.write_ca(self.server.pki)
             self.api.create("/api/v1/namespaces", {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})
             self.grant(helm, n)
+            self.labels = self.services()
             for i in range(n):
                 self.members.append(KubeMember(self, f"{FULL}-{i}"))
         except BaseException:
@@ -98,6 +100,18 @@ class KubeCluster(Cluster):
         (self.account,) = [s["metadata"]["name"] for s in self.api.get(f"{CORE}/serviceaccounts")["items"] if s["metadata"]["name"] != "default"]
         (self.binding,) = self.api.get(f"{RBAC}/rolebindings")["items"]
 
+    def services(self):
+        """Those of the chart; the labels that they look for."""
+        chart = os.path.join(layout.ROOT, "helm", "postgresql")
+        text = subprocess.run([layout.find("helm"), "template", FULL, chart, "-n", NAMESPACE, "--set", f"fullnameOverride={FULL}", "-s",
+                               "templates/services.yaml"], capture_output=True, text=True, timeout=60, check=True).stdout
+        subprocess.run([layout.find("kubectl"), "--kubeconfig", self.server.kubeconfig, "apply", "-n", NAMESPACE, "-f", "-"], input=text,
+                       capture_output=True, text=True, timeout=60, check=True)
+        selector = self.selector()
+        if selector.pop("mainstay.io/role") != "primary":
+            raise AssertionError("the Service does not look for the primary")
+        return selector
+
     def token(self, seconds=3600):
         return self.api.service_account_token(NAMESPACE, self.account, seconds)
 
@@ -117,6 +131,13 @@ class KubeCluster(Cluster):
         except kubeapi.ApiError as e:
             if e.status != 404:
                 raise
+
+    def selector(self):
+        return self.api.get(f"{CORE}/services/{FULL}")["spec"]["selector"]
+
+    def unpinned(self):
+        """The primary's Service selects what the chart wrote."""
+        return self.selector() == {**self.labels, "mainstay.io/role": "primary"}
 
     def roles(self):
         """Label of each pod; absent: none."""

@@ -49,6 +49,7 @@ class Faults(ClusterCase):
         primary = self.c.primary()
         self.c.wait("labels follow the roles", lambda: self.c.roles() == {
             m.name: "primary" if m is primary else "replica" for m in self.c.members}, 30)
+        self.c.wait("the Service selects the label", self.c.unpinned, 30)
 
     # ---- the server, or the way to it ----
     def test_down_for_all(self):

@@ -8,7 +8,6 @@ Status 3: this machine lacks the API server, its controllers or helm (./dev kube
 import datetime
 import json
 import os
-import subprocess
 import sys
 import threading
 import time
@@ -16,7 +15,7 @@ import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import layout
-from kubecluster import CORE, FULL, NAMESPACE, KubeCluster
+from kubecluster import CORE, FULL, NAMESPACE, POD_NAME, RBAC, KubeCluster
 
 import procs  # noqa: E402  (test/integration)
 
@@ -39,30 +38,16 @@ class SlicesCluster(KubeCluster):
         """As a kubelet would show it: on a node, with an address, ready."""
         number = len(self.addresses) + 1
         self.addresses[name] = f"10.88.{number}.7"
-        if not hasattr(self, "labels"):
-            self.labels = self.services()
         self.api.create("/api/v1/nodes", {"apiVersion": "v1", "kind": "Node", "metadata": {"name": f"n{number}"}})
         ports = [{"name": n, "containerPort": p} for n, p in (("postgresql", 5432), ("grpc-mainstay", 7400), ("http-mainstay", 7401))]
         pod = self.api.create(f"{CORE}/pods", {
-            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": self.labels},
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {**self.labels, POD_NAME: name}},
             "spec": {"nodeName": f"n{number}", "automountServiceAccountToken": False,
                      "containers": [{"name": "postgres", "image": "none", "ports": ports}]}})
         self.api.patch(f"{CORE}/pods/{name}/status", {"status": {
             "phase": "Running", "podIP": self.addresses[name], "podIPs": [{"ip": self.addresses[name]}],
             "conditions": [{"type": "Ready", "status": "True"}]}})
         return pod["metadata"]["uid"]
-
-    def services(self):
-        """Those of the chart; the labels that they look for."""
-        chart = os.path.join(layout.ROOT, "helm", "postgresql")
-        text = subprocess.run([layout.find("helm"), "template", FULL, chart, "-n", NAMESPACE, "--set", f"fullnameOverride={FULL}", "-s",
-                               "templates/services.yaml"], capture_output=True, text=True, timeout=60, check=True).stdout
-        subprocess.run([layout.find("kubectl"), "--kubeconfig", self.server.kubeconfig, "apply", "-n", NAMESPACE, "-f", "-"], input=text,
-                       capture_output=True, text=True, timeout=60, check=True)
-        selector = self.api.get(f"{CORE}/services/{FULL}")["spec"]["selector"]
-        if selector.pop("mainstay.io/role") != "primary":
-            raise AssertionError("the Service does not look for the primary")
-        return selector
 
     def start_controllers(self):
         s = self.server
@@ -128,7 +113,35 @@ class Slices(unittest.TestCase):
                     return when
         return None
 
-    def test_the_slice_follows_the_role(self):
+    def test_the_slice_changes_once_for_each_primary(self):
+        seen = self.follow_the_role()
+        self.assertEqual([len(addresses) for _, addresses in seen], [1] * 6, seen)
+
+    def test_labels_alone_move_it_without_the_right_to_patch_it(self):
+        self.c.wait("the first pin has ended", self.c.unpinned, BOUND)
+        role = self.c.api.get(f"{RBAC}/roles/{FULL}")
+        self.c.api.replace(f"{RBAC}/roles/{FULL}", {**role, "rules": [r for r in role["rules"] if r["resources"] != ["services"]]})
+        seen = self.follow_the_role()
+        # A former primary that turns its clients away may be there beside the next one, while the two labels change.
+        for (at, both), (until, then) in zip(seen, seen[1:]):
+            if len(both) > 1:
+                self.assertEqual((len(both), len(then), then[0] in both), (2, 1, True), seen)
+                self.assertLess(until - at, GOAL * NOISE, "two members behind the primary's Service for so long")
+        self.assertNotIn("Service", json.dumps([m.status().get("warnings") for m in self.c.members]))
+
+    def test_a_primary_that_dies_while_the_service_is_pinned_to_it(self):
+        c = self.c
+        c.primary().ctl("switchover")
+        pinned = c.wait("the Service names a pod", lambda: c.selector().get(POD_NAME), BOUND, 0.01)
+        dead = next(m for m in c.members if m.name == pinned)
+        dead.kill_all()
+        self.assertEqual(c.selector().get(POD_NAME), pinned)
+        c.wait("another member has ended the pin", c.unpinned, BOUND)
+        dead.start()
+        c.wait("the slice has the primary", lambda: c.slice() == [c.addresses[c.wait_ready(BOUND, c.members).name]], BOUND)
+
+    def follow_the_role(self):
+        """Five changes of the primary. What the slice held."""
         c = self.c
         c.wait("the primary's slice", lambda: c.slice() == [c.addresses[c.primary().name]], BOUND)
         c.wait("the others' slice", lambda: c.slice(f"{FULL}-ro") == sorted(a for n, a in c.addresses.items() if n != c.primary().name), BOUND)
@@ -136,6 +149,7 @@ class Slices(unittest.TestCase):
         took = []
         with Follower(c) as follower:
             for what in ("switchover", "crash", "switchover", "node death", "switchover"):
+                c.wait("the last pin has ended", c.unpinned, BOUND)
                 old, since = c.wait_ready(BOUND, c.members), time.time()
                 if what == "switchover":
                     old.ctl("switchover")
@@ -151,12 +165,9 @@ class Slices(unittest.TestCase):
                 took.append((what, there - said))
         print("    slice after the role: " + ", ".join(f"{what} {t:.2f} s" for what, t in took), file=sys.stderr)
         self.assertEqual(len(follower.seen[-1][1]), 1, follower.seen)
-        # A former primary that turns its clients away may be there beside the next one, while the two labels change.
-        for (at, seen), (until, then) in zip(follower.seen, follower.seen[1:]):
-            if len(seen) > 1:
-                self.assertEqual((len(seen), len(then), then[0] in seen), (2, 1, True), follower.seen)
-                self.assertLess(until - at, GOAL * NOISE, "two members behind the primary's Service for so long")
         self.assertLess(max(t for _, t in took), GOAL * NOISE)
+        c.wait("the Service selects the label", c.unpinned, BOUND)
+        return follower.seen
 
 
 if __name__ == "__main__":

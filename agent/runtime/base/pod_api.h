@@ -1,4 +1,5 @@
-// What an agent does to pods in Kubernetes: role labels, Events, and asking whether one is terminating.
+// What an agent does to pods in Kubernetes: role labels, the primary's Service, Events, and asking whether one
+// is terminating.
 // KubePodApi implements it; tests substitute fakes.
 #ifndef MAINSTAY_AGENT_RUNTIME_BASE_POD_API_H_
 #define MAINSTAY_AGENT_RUNTIME_BASE_POD_API_H_
@@ -27,9 +28,16 @@ class PodApi {
   // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.
   virtual absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role,
                                        MonoTime deadline) = 0;
+  // Makes the primary's Service select the own pod by its name, if it selects the label `primary` now.
+  // PermissionDenied: nothing was changed. After any other error that is unknown.
+  virtual absl::Status PinService(MonoTime deadline) = 0;
+  // Makes it select the label again, if it is pinned to any pod. PermissionDenied: it may not be read.
+  virtual absl::Status UnpinService(MonoTime deadline) = 0;
   virtual absl::Status PostEvent(const RoleEvent& event, MonoTime deadline) = 0;
   // Whether the pod is gone or terminating.
   virtual absl::StatusOr<bool> IsLeaving(const std::string& pod, MonoTime deadline) = 0;
+  // The grace period of the own pod's deletion; zero if it is not terminating, or is gone already.
+  virtual absl::StatusOr<Duration> GracePeriod(MonoTime deadline) = 0;
   // Makes a harmless change to the pod, so that its kubelet syncs it now.
   virtual absl::Status Touch(const std::string& pod, MonoTime deadline) = 0;
   // Makes a running call return soon.

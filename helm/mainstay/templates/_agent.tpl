@@ -58,6 +58,10 @@ Everything else stands in the file. Dict: root, databasePort, env (optional). */
 - {name: MAINSTAY_ADVERTISE_PEER, value: "{{ $ip }}:{{ .root.Values.mainstay.ports.grpc }}"}
 - {name: MAINSTAY_ADVERTISE_DATABASE, value: "{{ $ip }}:{{ .databasePort }}"}
 - {name: MAINSTAY_CONFIG, value: /etc/mainstay/config/mainstay.yaml}
+{{- /* Not in the file: older agents refuse a key that they do not know. */}}
+{{- with include "mainstay.pinnedService" .root }}
+- {name: MAINSTAY_KUBERNETES_PRIMARY_SERVICE, value: {{ . | quote }}}
+{{- end }}
 {{- with .env }}
 {{ toYaml . }}
 {{- end }}

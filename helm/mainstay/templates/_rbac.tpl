@@ -82,6 +82,13 @@ rules:
       {{- end }}
     verbs: [get, patch]
   {{- end }}
+  {{- with include "mainstay.pinnedService" $root }}
+  # A new primary changes its selector for a second, which moves it in one step.
+  - apiGroups: [""]
+    resources: [services]
+    resourceNames: [{{ . | quote }}]
+    verbs: [get, patch]
+  {{- end }}
   {{- with include "mainstay.claimsRule" . }}
   {{- . | nindent 2 }}
   {{- end }}

@@ -12,6 +12,14 @@ sidecar's ports, and has no endpoints. Top-level values read: those of service.{
 {{- (dig .key "name" "" (.root.Values.service | default dict)) | default (print (include "mainstay.fullname" .root) (get (dict "replicas" "-ro" "any" "-r") .key)) -}}
 {{- end -}}
 
+{{/* The primary's Service, if the agents may move it themselves. A Role of one's own has that right only if the value says so. */}}
+{{- define "mainstay.pinnedService" -}}
+{{- $rbac := .Values.mainstay.rbac -}}
+{{- if and (dig "primary" "enabled" false (.Values.service | default dict)) (ternary $rbac.service $rbac.create (kindIs "bool" $rbac.service)) -}}
+{{- include "mainstay.serviceName" (dict "root" . "key" "primary") -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The host that clients write to. */}}
 {{- define "mainstay.clientHost" -}}
 {{ include "mainstay.serviceName" (dict "root" . "key" (ternary "client" "primary" (hasKey (.Values.service | default dict) "client"))) }}.{{ .Release.Namespace }}.svc

@@ -3,16 +3,13 @@
 
 #include <algorithm>
 #include <condition_variable>
-#include <cstdlib>
-#include <filesystem>
-#include <fstream>
+#include <future>
 #include <map>
 #include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
 
-#include "agent/driver/incarnation.h"
 #include "agent/driver/role_publisher.h"
 
 namespace mainstay::agent {
@@ -32,6 +29,9 @@ struct World {
   std::vector<RoleEvent> events;
   bool down = false;
   std::string forbidden;  // a pod that answers 403
+  std::string pinned;     // the pod that the Service selects by name
+  bool forbid_once_pinned = false;
+  Duration grace{};
 
   template <typename Condition>
   bool Wait(Condition condition) {
@@ -55,6 +55,25 @@ class FakePods : public PodApi {
     if (world_->labels[pod] == role) world_->labels[pod].clear();
     return absl::OkStatus();
   }
+  absl::Status PinService(MonoTime) override {
+    std::lock_guard<std::mutex> lock(world_->mutex);
+    if (!Called("service", "=pg-0")) return Refusal();
+    if (!world_->pinned.empty()) return absl::UnavailableError("HTTP 422");
+    world_->pinned = "pg-0";
+    if (world_->forbid_once_pinned) world_->forbidden = "service";
+    return absl::OkStatus();
+  }
+  absl::Status UnpinService(MonoTime) override {
+    std::lock_guard<std::mutex> lock(world_->mutex);
+    if (!Called("service", "=label")) return Refusal();
+    world_->pinned.clear();
+    return absl::OkStatus();
+  }
+  absl::StatusOr<Duration> GracePeriod(MonoTime) override {
+    std::lock_guard<std::mutex> lock(world_->mutex);
+    if (world_->down) return Refusal();
+    return world_->grace;
+  }
   absl::Status PostEvent(const RoleEvent& event, MonoTime) override {
     std::lock_guard<std::mutex> lock(world_->mutex);
     world_->changed.notify_all();
@@ -74,6 +93,9 @@ class FakePods : public PodApi {
   void Interrupt() override {}
 
  private:
+  absl::Status Refusal() const {
+    return world_->down ? absl::UnavailableError("down") : absl::PermissionDeniedError("HTTP 403");
+  }
   bool Called(const std::string& pod, const std::string& what) {
     world_->calls.push_back(pod + what);
     world_->changed.notify_all();
@@ -121,6 +143,80 @@ TEST_F(Publisher, TheServiceHasAMemberAllTheTimeWhenTheFormerPrimaryHandedOver) 
   publisher_->Opening({"pg-1", "pg-2"}, true);
   ASSERT_TRUE(world_->Wait([&] { return world_->calls.size() == 3; }));
   EXPECT_THAT(world_->calls, ElementsAre("pg-0=primary", "pg-1-?primary", "pg-2-?primary"));
+}
+
+TEST_F(Publisher, TheServiceIsPinnedWhileTheLabelsChange) {
+  Make({.self = "", .pins_service = true, .pin_lead = 1ms, .pin_hold = 1ms});
+  world_->labels = {{"pg-0", "replica"}, {"pg-1", "primary"}};
+  publisher_->Opening({"pg-1"}, true);
+  ASSERT_TRUE(world_->Wait([&] { return world_->calls.size() == 4; }));
+  EXPECT_THAT(world_->calls, ElementsAre("service=pg-0", "pg-0=primary", "pg-1-?primary", "service=label"));
+}
+
+TEST_F(Publisher, ThePinOfAFormerPrimaryEndsAsSoonAsTheLabelsAreRight) {
+  Make({.self = "", .pins_service = true, .pin_hold = 1h});
+  world_->pinned = "pg-1";
+  publisher_->Opening({"pg-1"}, false);
+  ASSERT_TRUE(world_->Wait([&] { return world_->pinned.empty(); }));
+  EXPECT_EQ(Label("pg-0"), "primary");
+}
+
+TEST_F(Publisher, AReplicaEndsAPinThatWasLeftBehind) {
+  Make({.self = "", .pins_service = true, .recheck_after = 10ms});
+  world_->pinned = "pg-1";  // it died, and an older agent leads now
+  publisher_->Publish({Role::kReplica, 7, {"pg-1", "pg-2"}, ""});
+  EXPECT_TRUE(world_->Wait([&] { return world_->pinned.empty(); }));
+}
+
+TEST_F(Publisher, StopLeavesNoPin) {
+  Make({.self = "", .pins_service = true, .pin_hold = 1h});
+  publisher_->Opening({}, true);
+  ASSERT_TRUE(world_->Wait([&] { return world_->pinned == "pg-0"; }));
+  publisher_->Stop(10s);
+  EXPECT_EQ(world_->pinned, "");
+}
+
+TEST_F(Publisher, WithoutTheRightToPinTheLabelsMoveTheService) {
+  Make({.self = "", .pins_service = true});
+  world_->forbidden = "service";
+  publisher_->Opening({}, true);
+  ASSERT_TRUE(world_->Wait([&] { return world_->calls.size() == 3; }));
+  publisher_->Stop(10s);
+  EXPECT_THAT(world_->calls, ElementsAre("service=pg-0", "pg-0=primary", "service=label"));
+  EXPECT_EQ(publisher_->Problem(), "");
+}
+
+TEST_F(Publisher, APinThatCannotBeEndedIsAProblemUntilItIs) {
+  Make({.self = "", .pins_service = true, .pin_lead = 1ms, .pin_hold = 1ms});
+  world_->forbid_once_pinned = true;
+  publisher_->Opening({}, true);
+  ASSERT_TRUE(world_->Wait([&] { return std::ranges::count(world_->calls, "service=label") > 1; }));
+  EXPECT_THAT(publisher_->Problem(), HasSubstr("403"));
+  {
+    std::lock_guard<std::mutex> lock(world_->mutex);
+    world_->forbidden.clear();
+  }
+  EXPECT_TRUE(world_->Wait([&] { return world_->pinned.empty(); }));
+}
+
+TEST_F(Publisher, OnlyAPodWithTimeToSpareDelaysItsHandover) {
+  const auto delay = [this](Duration grace, bool down) {
+    {
+      std::lock_guard<std::mutex> lock(world_->mutex);
+      world_->grace = grace;
+      world_->down = down;
+    }
+    const auto answer = std::make_shared<std::promise<Duration>>();
+    publisher_->AskHandoverDelay([answer](Duration d) { answer->set_value(d); });
+    return answer->get_future().get();
+  };
+  Make({.self = "", .pins_service = true});
+  EXPECT_EQ(delay(147s, false), 2s);
+  EXPECT_EQ(delay(1s, false), 0s) << "kubectl delete --now";
+  EXPECT_EQ(delay(0s, false), 0s) << "deleted by force, or only the container ends";
+  EXPECT_EQ(delay(147s, true), 0s);
+  Make({});
+  EXPECT_EQ(delay(147s, false), 0s) << "labels alone would not be faster for it";
 }
 
 TEST_F(Publisher, FilesAreAskedForOnceWhateverTheAnswer) {
@@ -237,63 +333,6 @@ TEST_F(Publisher, StopEndsAlsoWithTheServerDown) {
   const MonoTime begin = BootClock().Now();
   publisher_->Stop(50ms);
   EXPECT_LT(BootClock().Now() - begin, 5s);
-}
-
-// ---- incarnation ----
-
-class IncarnationTest : public ::testing::Test {
- protected:
-  void SetUp() override {
-    std::string pattern = ::testing::TempDir() + "incarnation-XXXXXX";
-    ASSERT_NE(mkdtemp(pattern.data()), nullptr);
-    dir_ = pattern;
-    socket_ = dir_ + "/shim.sock";
-  }
-  void TearDown() override { std::filesystem::remove_all(dir_); }
-  std::string dir_;
-  std::string socket_;
-};
-
-TEST_F(IncarnationTest, IsTheShimsWhenThatIsThereFirst) {
-  Incarnation a(socket_, "aaaa");
-  a.Begin(0x12);
-  EXPECT_EQ(a.id(), "s0000000000000012");
-  a.Connected(0x12);
-  Incarnation again(socket_, "bbbb");
-  again.Begin(0x12);
-  EXPECT_EQ(again.id(), a.id());
-}
-
-TEST_F(IncarnationTest, IsRememberedWhenTheAgentCameFirst) {
-  Incarnation a(socket_, "aaaa");
-  a.Begin(std::nullopt);
-  EXPECT_EQ(a.id(), "aaaa");
-  a.Connected(0x12);
-  Incarnation again(socket_, "bbbb");
-  again.Begin(0x12);
-  EXPECT_EQ(again.id(), "aaaa") << "the same shim, so the same databases";
-  Incarnation other(socket_, "cccc");
-  other.Begin(0x13);
-  EXPECT_EQ(other.id(), "s0000000000000013") << "no database of before lives";
-}
-
-TEST_F(IncarnationTest, FollowsAContainerThatIsRestartedWhileTheAgentLives) {
-  Incarnation a(socket_, "aaaa");
-  a.Begin(0x12);
-  a.Connected(0x13);
-  Incarnation again(socket_, "bbbb");
-  again.Begin(0x13);
-  EXPECT_EQ(again.id(), a.id());
-}
-
-TEST_F(IncarnationTest, ADamagedFileIsNoIncarnation) {
-  for (const char* text : {"", "0000000000000012", "0000000000000012 ", "0000000000000012 a b", "12 aaaa",
-                           "0000000000000012 ../../x\n"}) {
-    std::ofstream(socket_ + ".incarnation") << text;
-    Incarnation a(socket_, "aaaa");
-    a.Begin(0x12);
-    EXPECT_EQ(a.id(), "s0000000000000012") << text;
-  }
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// The label of another member's pod, against a server that answers as told.
+// The label of another member's pod and the primary's Service, against a server that answers as told.
 #include "agent/runtime/kube_pod_api.h"
 
 #include "test/unit/kube/client_test.h"
@@ -18,12 +18,15 @@ std::string PodWith(const std::string& role) {
 class PodApi : public KubeClient {
  protected:
   // PATCH is answered with the one, GET with the other.
-  absl::Status RemoveRoleLabel(const std::string& patch, const std::string& get) {
+  agent::KubePodApi Api(const std::string& patch, const std::string& get) {
     Serve([patch, get](FakeServer::Connection& c) {
       for (std::string r; !(r = c.Request()).empty();) c.Send(r.rfind("PATCH", 0) == 0 ? patch : get);
     });
-    agent::KubePodApi api(&Make(), {.ns = "db", .pod = "pg-0", .uid = "u", .role_label = "mainstay.io/role"});
-    return api.RemoveRoleLabel("pg-1", "primary", In(5s));
+    return {&Make(),
+            {.ns = "db", .pod = "pg-0", .uid = "u", .role_label = "mainstay.io/role", .service = "pg"}};
+  }
+  absl::Status RemoveRoleLabel(const std::string& patch, const std::string& get) {
+    return Api(patch, get).RemoveRoleLabel("pg-1", "primary", In(5s));
   }
 };
 
@@ -40,6 +43,33 @@ TEST_F(PodApi, ARefusedLabelRemovalIsAnError) {
   EXPECT_TRUE(RemoveRoleLabel(PodWith("primary"), "").ok());
   EXPECT_TRUE(RemoveRoleLabel(StatusAnswer(404, "NotFound"), "").ok()) << "gone";
   EXPECT_FALSE(RemoveRoleLabel(Answer(404, "404 page not found"), "").ok()) << "a proxy's";
+}
+
+TEST_F(PodApi, AServiceThatStaysPinnedIsNoMissingRight) {
+  const auto service = [](const std::string& selector) {
+    return Answer(200, R"({"kind":"Service","metadata":{"name":"pg","resourceVersion":"7","uid":"u"},)"
+                       R"("spec":{"selector":{)" +
+                           selector + "}}}");
+  };
+  const std::string forbidden = StatusAnswer(403, "Forbidden");
+  EXPECT_TRUE(absl::IsPermissionDenied(Api(forbidden, "").PinService(In(5s))));
+  EXPECT_TRUE(absl::IsUnavailable(Api(StatusAnswer(500, "InternalError"), "").PinService(In(5s))));
+  EXPECT_TRUE(absl::IsPermissionDenied(Api("", forbidden).UnpinService(In(5s))));
+  EXPECT_TRUE(Api(forbidden, service(R"("mainstay.io/role":"replica")")).UnpinService(In(5s)).ok())
+      << "a Service that is not pinned is left alone";
+  const absl::Status stuck =
+      Api(forbidden, service(R"("statefulset.kubernetes.io/pod-name":"pg-1")")).UnpinService(In(5s));
+  EXPECT_TRUE(absl::IsUnavailable(stuck));
+  EXPECT_THAT(std::string(stuck.message()), HasSubstr("the Service pg selects the pod pg-1"));
+}
+
+TEST_F(PodApi, OnlyATerminatingPodHasAGracePeriod) {
+  const std::string terminating = Answer(
+      200,
+      R"({"kind":"Pod","metadata":{"name":"pg-0","resourceVersion":"7","uid":"u","deletionGracePeriodSeconds":147}})");
+  EXPECT_EQ(Api("", terminating).GracePeriod(In(5s)).value_or(1s), 147s);
+  EXPECT_EQ(Api("", PodWith("primary")).GracePeriod(In(5s)).value_or(1s), 0s);
+  EXPECT_EQ(Api("", StatusAnswer(404, "NotFound")).GracePeriod(In(5s)).value_or(1s), 0s);
 }
 
 }  // namespace
