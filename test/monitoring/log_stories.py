@@ -38,6 +38,7 @@ class Scene:
     lines: list   # of standard output
     others: list  # of standard error
     found: dict   # monitor or "review": for each line that it must find, a text that is in it; "TEXT..." stands for one line or more
+    silent: tuple = ()  # monitors that find lines, but too few to send a message
 
 
 class Camera:
@@ -136,10 +137,16 @@ def postgresql():
 
         c.secret("reader", "second")
         camera.wait('"class":"ROLE"', "reader")
+        camera.wait("secrets/reader was written anew", count=len(c.members))
         own_passwords("second")
+        camera.wait("secrets/mounted was written anew", count=len(c.members))
         camera.wait('"class":"ROLE"', "mainstay_repl")
         c.wait_probes(c.members, 20)
-        yield camera.scene("new passwords for the declared role and for the agents", review=["secrets/reader was written anew...", "secrets/mounted was written anew..."])
+        scene = camera.scene("new passwords for the declared role and for the agents", review=["secrets/reader was written anew...", "secrets/mounted was written anew..."])
+        # A standby that reads the new password before the primary does is refused. The query must find that, and the monitor must not fire for it.
+        scene.found["refused-logins"] = ['"user":"mainstay_repl"' for line in scene.lines if '"sqlstate":"28P01"' in line]
+        scene.silent = ("refused-logins",)
+        yield scene
 
         p.overrides["postgresql/parameters"]["work_mem"] = "7MB"
         p.write_config()

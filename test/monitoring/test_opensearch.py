@@ -180,7 +180,7 @@ class Live(unittest.TestCase):
                 for name, hits in found.items():
                     self.compare(name, hits, scene.found.get(name, []))
                 messages = self.sent(start, end)
-                self.assertEqual(messages.keys(), scene.found.keys() - {"review"})
+                self.assertEqual(messages.keys(), scene.found.keys() - {"review", *scene.silent})
                 for name, message in messages.items():
                     print(f"\n{cluster}, {scene.name}:\n{message}")
                     latest = max(found[name], key=lambda line: line["ts"])

@@ -113,6 +113,8 @@ TEST_F(ConfigWatchTest, WhatAReloadReads) {
   Config config;
   config.postgresql.users = {{.name = "a", .password_file = "/p/a"}, {.name = "b"}};
   EXPECT_EQ(WatchedFiles({.file = file_, .flags = {}}, config), (std::vector<std::string>{file_, "/p/a"}));
+  config.postgresql.password_source = "/p/own";
+  EXPECT_EQ(WatchedFiles({}, config), (std::vector<std::string>{"/p/own", "/p/a"}));
   EXPECT_TRUE(WatchedFiles({}, {}).empty());
   Config redis;
   redis.redis.users_file = dir_ + "/users";
