@@ -1,5 +1,6 @@
 // The entry point of `mainstay`: connects the terminal and environment to the command line (agent/ctl). The
 // agent and the coordinator are two of its verbs.
+#include <openssl/crypto.h>
 #include <unistd.h>
 
 #include <iostream>
@@ -54,6 +55,8 @@ int RunAgent(const agent::LoadedConfig& loaded, const agent::ConfigSource& sourc
 }  // namespace
 
 int main(int argc, char** argv) {
+  // gRPC's threads outlive main, and one that reconnects would take OpenSSL's locks after exit has freed them.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   if (argc == 3 && std::string(argv[1]) == "metrics" && std::string(argv[2]) == "docs") {
     std::cout << mainstay::agent::MetricsDocs();  // docs/METRICS.md; test/tidy/pages.py
     return 0;
