@@ -2,10 +2,12 @@
 makes a base backup and restores the newest state. One process each unless told otherwise, and its quickest compression that the storage keeps small."""
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
 from backup_server import Server, TlsMinio
+import conda
 import debs
 import storages
 from archive_case import as_user
@@ -14,15 +16,26 @@ from harness import PG_BIN
 KEYS = {"AWS_ACCESS_KEY_ID": "test-id", "AWS_SECRET_ACCESS_KEY": "test-secret-1"}
 
 
+def install_pgbackrest(folder: str) -> None:
+    """Debian 12's own refuses PostgreSQL 18. That of Debian's unstable runs with newer libraries, which conda-forge has."""
+    at = os.path.join(folder, "pgbackrest")
+    shutil.rmtree(at, ignore_errors=True)
+    problem = conda.install(at, "libxml2>=2.14", "zstd>=1.5.5", "libssh2") if conda.tool() else "install micromamba first"
+    if problem := problem or debs.unpack(at, "2", ["pgbackrest"], ["unstable"]):
+        sys.exit(f"this benchmark needs pgBackRest: {problem}")
+    # It starts its workers and writes its restore_command by the name that it was called with.
+    program = pathlib.Path(PgBackRest.program(folder))
+    program.write_text('#!/bin/bash\nLD_LIBRARY_PATH=${0%/*}/lib exec -a "$0" "${0%/*}/usr/bin/pgbackrest" "$@"\n', encoding="utf-8")
+    program.chmod(0o755)
+
+
 def install(folder: str, barman: bool = True) -> None:
-    """MinIO, Debian's pgBackRest and PyPI's Barman, where they are not there yet; nothing is installed in the system."""
+    """MinIO, the newest pgBackRest of Debian and PyPI's Barman, where they are not there yet; nothing is installed in the system."""
     os.makedirs(folder, exist_ok=True)
     if problem := TlsMinio.install():
         sys.exit(f"this benchmark needs MinIO: {problem}")
     if not os.path.exists(PgBackRest.program(folder)):
-        problem = debs.unpack(os.path.join(folder, "pgbackrest"), "2", ["pgbackrest"], [debs.backports().replace("-backports", "")])
-        if problem:
-            sys.exit(f"this benchmark needs pgBackRest: {problem}")
+        install_pgbackrest(folder)
     if barman and not os.path.isdir(os.path.join(folder, "barman", "barman")):
         argv = ["/usr/bin/python3", "-m", "pip", "install", "-q", "--no-cache-dir", "--target", os.path.join(folder, "barman"), "barman[cloud,lz4]"]
         done = subprocess.run(argv, capture_output=True, text=True, timeout=600, check=False)
@@ -123,7 +136,7 @@ class PgBackRest(Tool):
 
     @staticmethod
     def program(folder: str) -> str:
-        return os.path.join(folder, "pgbackrest", "usr", "bin", "pgbackrest")
+        return os.path.join(folder, "pgbackrest", "pgbackrest")
 
     def __init__(self, folder: str, server: Server, processes: int = 1) -> None:
         super().__init__(folder, server)

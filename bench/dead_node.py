@@ -16,6 +16,7 @@ from typing import Callable
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
+import default_servers
 import marks
 import node_faults
 import procs
@@ -90,7 +91,8 @@ def table(results: "dict[str, dict[str, list[float]]]", runs: int, load: float) 
     def row(name: str, cell: "Callable[[list[float]], str]") -> str:
         return f"| {name} | " + " | ".join(cell(found[name]) for found in results.values()) + " |"
     return "\n".join([
-        f"Measured {datetime.date.today().isoformat()}{marks.beside(load)}. Each fault was tried {runs} times. No acknowledged write was lost.", "",
+        f"Measured {datetime.date.today().isoformat()}{marks.beside(load)} with {default_servers.postgresql()}. "
+        f"Each fault was tried {runs} times. No acknowledged write was lost.", "",
         "| the primary's node | " + " | ".join(results) + " |", "|---" * (len(results) + 1) + "|",
         *(row(name, lambda s: f"{statistics.median(s):.2f} s ({min(s):.2f}-{max(s):.2f})") for name in DEATHS),
         *(row(name, lambda n: f"{sum(n):.0f} failovers") for name in TROUBLES)])

@@ -1,13 +1,16 @@
 #!/usr/bin/python3
-"""The servers that the charts install by default. As a program: fetches that PostgreSQL, and prints the folder of its programs."""
+"""The servers that the charts install by default. As a program: fetches the server of one engine, and prints the variables that lead the
+benchmarks to it. It prints none if the caller has set one of them to another server."""
 import os
 import re
+import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import versions
+from harness import PG_BIN
 
 
 def version(engine: str) -> str:
@@ -18,5 +21,14 @@ def version(engine: str) -> str:
     return found[1]
 
 
+def postgresql() -> str:
+    """The one that is measured, such as "PostgreSQL 18.6"."""
+    said = subprocess.run([os.path.join(PG_BIN, "postgres"), "--version"], capture_output=True, text=True, check=True, timeout=60).stdout
+    return f"PostgreSQL {said.split()[2]}"
+
+
 if __name__ == "__main__":
-    print(os.path.join(versions.fetch(versions.SERVERS["postgresql"], version("postgresql")), "bin"))
+    server = versions.SERVERS[sys.argv[1]]
+    if not any(name in os.environ for name in server.tell("")):
+        for name, folder in server.tell(versions.fetch(server, version(sys.argv[1]))).items():
+            print(f"{name}={folder}")

@@ -23,6 +23,7 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
+import default_servers  # noqa: E402
 import marks  # noqa: E402
 import procs  # noqa: E402
 import scrape  # noqa: E402
@@ -168,7 +169,8 @@ def often(result, interval=15, slow_interval=120):
 
 def table(data):
     """Mainstay's figure / the exporter's. docs/peers.json has those with gzip and without slow_interval, too."""
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['tables']} tables and {data['scrapes']} scrapes, {data['pause']} s apart. "
+    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}, "
+            f"{data['tables']} tables and {data['scrapes']} scrapes, {data['pause']} s apart. "
             "Each cell has Mainstay's figure first, then postgres_exporter's.", "", "| | own CPU, ms | server's CPU, ms | median, ms | series | RSS, MiB |", "|---|---|---|---|---|---|"]
     for name in ("all", "same families"):
         pair = data["result"][name]
@@ -199,7 +201,8 @@ def main(argv):
     o = p.parse_args(argv)
     o.build = procs.find_build(o.build)
     procs.unwind_on_signals()
-    data = {"result": compare(o), "measured": datetime.date.today().isoformat(), "tables": o.tables, "scrapes": o.scrapes, "pause": o.pause,
+    data = {"server": default_servers.postgresql(),
+            "result": compare(o), "measured": datetime.date.today().isoformat(), "tables": o.tables, "scrapes": o.scrapes, "pause": o.pause,
             "patience": o.patience, "load": round(os.getloadavg()[0], 1)}
     if not o.no_write:
         write(data)

@@ -23,6 +23,7 @@ import time
 from typing import Callable
 
 import backup_tools
+import default_servers
 from backup_server import Pgbench, Server, TlsMinio, cpu_seconds
 from backup_tools import BarmanCloud, Mainstay, PgBackRest, Tool
 from peers_backup_text import judge, table, write
@@ -156,7 +157,7 @@ def main(argv: "list[str]") -> int:
     with Server(o.build) as server:
         out(f"filling the database: {o.size:g} GB")
         server.fill(o.size)
-        programs = shutil.copytree(o.tools, os.path.join(server.scratch.path, "tools"))  # where the database's user can read them
+        programs = shutil.copytree(o.tools, os.path.join(server.scratch.path, "tools"), symlinks=True)  # where the database's user can read them
         tools = [kind(programs, server) for kind in (Mainstay, PgBackRest, BarmanCloud)]
         for number in range(o.runs):
             out(f"run {number + 1} of {o.runs} (load average {os.getloadavg()[0]:.1f})")
@@ -164,7 +165,8 @@ def main(argv: "list[str]") -> int:
                 r = one_run(tool, server, o)
                 runs.setdefault(tool.name, []).append(r)
                 out(f"  {tool.name:20} " + "  ".join(f"{k} {v:.3g}" for k, v in r.items()))
-        data = {"measured": datetime.date.today().isoformat(), "load": round(load, 1), "runs": o.runs, "gigabytes": round(server.gigabytes, 2),
+        data = {"server": default_servers.postgresql(),
+                "measured": datetime.date.today().isoformat(), "load": round(load, 1), "runs": o.runs, "gigabytes": round(server.gigabytes, 2),
                 "rate": o.rate, "result": {name: summary(rs) for name, rs in runs.items()}}
     out(table(data))
     if o.write_docs:

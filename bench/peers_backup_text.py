@@ -35,7 +35,8 @@ def cell(value: dict, form: str) -> str:
 
 def table(data: dict) -> str:
     tools = sorted(data["result"], key=lambda name: (name != "mainstay", name))
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])}. The database has {data['gigabytes']:.1f} GB and takes {data['rate']} transactions a second. "
+    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}. "
+            f"The database has {data['gigabytes']:.1f} GB and takes {data['rate']} transactions a second. "
             f"Each figure is the median of {data['runs']} runs.", "", "| | " + " | ".join(tools) + " |", "|---" * (len(tools) + 1) + "|"]
     for what, (title, form) in ROWS.items():
         text.append(f"| {title} | " + " | ".join(", ".join(cell(data["result"][tool][one], form) for one in what.split()) for tool in tools) + " |")

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """./dev bench --peers failover: failovers of PostgreSQL under Mainstay beside Patroni, in one run.
 
-Contenders, by turns: Mainstay with its default and its fast profile; Debian's Patroni and the newest of PyPI (where it installs), each as
+Contenders, by turns: Mainstay with its default and its fast profile; the newest Patroni of PyPI, as
 delivered and with the shortest times that it takes. bench/patroni_set.py says how Patroni is set up. Three members each; the same
 writers (test/integration/workload.py: one row a transaction, they look for the primary as target_session_attrs=read-write does).
 
@@ -27,6 +27,7 @@ from typing import Union
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
+import default_servers
 import patroni_set
 import procs
 import psycopg2
@@ -41,8 +42,7 @@ AnyMember = Union[Member, PatroniMember]
 AnyCluster = Union[Cluster, PatroniSet]
 BOUND = 300
 DELIVERED = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}
-SHORTEST = {"ttl": 5, "loop_wait": 1, "retry_timeout": 2}  # of 3.0; later ones raise them to 20, 1, 3
-SHORTEST_4 = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3}
+SHORTEST = {"ttl": 20, "loop_wait": 1, "retry_timeout": 3}  # it raises lower ones to these
 
 
 def out(text: str = "") -> None:
@@ -175,21 +175,21 @@ def summary(runs: "list[dict]") -> dict:
 
 
 def contenders(o: argparse.Namespace, folder: str) -> "list[Contender]":
-    debian = patroni_set.version()
-    found: "list[Contender]" = [Mainstay("default", o), Mainstay("fast", o), Patroni(debian, DELIVERED), Patroni(debian, SHORTEST)]
-    newest = None if o.without_newest else patroni_set.newest(o.newest or folder)
-    if newest:
-        found += [Patroni(newest[1], DELIVERED, newest[0]), Patroni(newest[1], SHORTEST_4, newest[0])]
+    newest = (None, patroni_set.version()) if o.without_newest else patroni_set.newest(o.newest or folder)
+    if not newest:
+        sys.exit("./dev bench --peers failover: --without-newest takes Debian's Patroni instead")
+    program, version = newest
+    found: "list[Contender]" = [Mainstay("default", o), Mainstay("fast", o), Patroni(version, DELIVERED, program), Patroni(version, SHORTEST, program)]
     return [a for a in found if not o.contender or any(words in a.name for words in o.contender)]
 
 
 def parse(argv: "list[str]") -> argparse.Namespace:
     p = argparse.ArgumentParser(prog="./dev bench --peers failover", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--runs", type=int, default=3, help="of each contender (default 3: about half an hour)")
+    p.add_argument("--runs", type=int, default=3, help="of each contender (default 3: about twenty minutes)")
     p.add_argument("--only", action="append", choices=FAULTS, help="one fault; may be given again")
     p.add_argument("--contender", action="append", metavar="WORDS", help="only those with these words in their names; may be given again")
     p.add_argument("--frozen", type=float, default=45, help="seconds for which an agent stands still (default 45)")
-    p.add_argument("--without-newest", action="store_true", help="Debian's Patroni only: nothing is fetched")
+    p.add_argument("--without-newest", action="store_true", help="Debian's Patroni instead, which is older than PostgreSQL 16: set MAINSTAY_PG_BIN, too")
     p.add_argument("--newest", metavar="DIR", help="keep the newest Patroni there for the next time; everybody must be able to read it")
     p.add_argument("--logs", default=os.path.join(ROOT, "build", "peers-logs"), metavar="DIR", help="where logs go when writes were lost")
     p.add_argument("--write-docs", action="store_true", help="put the figures into docs/BENCHMARKS.md")
@@ -213,7 +213,8 @@ def main(argv: "list[str]") -> int:
             out(f"run {number + 1} of {o.runs} (load average {os.getloadavg()[0]:.1f})")
             for a in all_of_them:
                 contend(a, o, runs, gave_up)
-    data = {"measured": datetime.date.today().isoformat(), "load": round(load, 1), "runs": o.runs, "frozen": o.frozen, "gave_up": gave_up,
+    data = {"server": default_servers.postgresql(),
+            "measured": datetime.date.today().isoformat(), "load": round(load, 1), "runs": o.runs, "frozen": o.frozen, "gave_up": gave_up,
             "result": {name: {who: summary(r) for who, r in by.items()} for name, by in runs.items()}}
     out(table(data))
     if o.write_docs:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""./dev bench --peers redis: Mainstay beside Debian's Sentinel, and its /metrics beside Debian's redis_exporter, in one run.
+"""./dev bench --peers redis: Mainstay beside Sentinel, and its /metrics beside Debian's redis_exporter, in one run.
 
 Contenders: Mainstay with its default and its fast profile; Sentinel as delivered (down-after-milliseconds 30000) and with 1000. Three
 redis-servers each, without persistence, every member in a network of its own; the same writers (set, register with WAIT 1,

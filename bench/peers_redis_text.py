@@ -8,7 +8,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TEXT_FILE = os.path.join(ROOT, "docs", "BENCHMARKS.md")
 JSON_FILE = os.path.join(ROOT, "docs", "peers_redis.json")
 BEGIN, END = "<!-- redis peers: begin (written by ./dev bench --peers redis) -->", "<!-- redis peers: end -->"
-TITLE = "## Redis beside Debian's Sentinel"
+TITLE = "## Redis beside Sentinel"
 TITLES = {"kill": "server killed", "node_death": "machine dies", "isolation": "primary isolated with clients", "switchover": "switchover"}
 WHO = ("mainstay default", "mainstay fast", "sentinel 30000", "sentinel 1000")
 

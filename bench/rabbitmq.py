@@ -61,7 +61,7 @@ def ask(node, n):
 
 
 def diagnostics(node, command):
-    """(ms, CPU ms, RSS MiB) of Debian's tool, its children included."""
+    """(ms, CPU ms, RSS MiB) of RabbitMQ's own tool, its children included."""
     argv = [os.path.join(sbin(), "rabbitmq-diagnostics"), "-q", "-n", node.name, command]
     begin = time.monotonic()
     p = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=node.env(), cwd="/")
@@ -167,14 +167,13 @@ class Faults:
             wait("another process", lambda p=p, beam=beam: p.beam() not in (None, beam), 60)
 
 
-# What RabbitMQ 3.10.8 does by itself: measured on the same kind of machine, a load of 5 to 107; after a kill a person started the node at once.
 STEPS = (
-    ("kill", "kill -9 of a node, publisher elsewhere", "0.40"),
-    ("kill_under_it", "kill -9 of the publisher's own node", "0.34; 24.5 on a channel that is kept"),
-    ("freeze", f"a node is frozen for {FROZEN} s, publisher elsewhere", "7.4"),
-    ("planned", "`mainstay restart` of the publisher's own node", ""),
-    ("restart_all", "`mainstay restart` of all three, one after the other", ""),
-    ("kill_all", "kill -9 of all three", "39"),
+    ("kill", "kill -9 of a node, publisher elsewhere"),
+    ("kill_under_it", "kill -9 of the publisher's own node"),
+    ("freeze", f"a node is frozen for {FROZEN} s, publisher elsewhere"),
+    ("planned", "`mainstay restart` of the publisher's own node"),
+    ("restart_all", "`mainstay restart` of all three, one after the other"),
+    ("kill_all", "kill -9 of all three"),
 )
 
 
@@ -182,9 +181,9 @@ def outage(o, agents):
     version = agents.pods[0].status()["database"]["version"]
     load = Load([p.node.port for p in agents.pods])
     try:
-        faults, seen = Faults(agents, load), {name: [] for name, _, _ in STEPS}
+        faults, seen = Faults(agents, load), {name: [] for name, _ in STEPS}
         for _ in range(o.runs):
-            for name, title, _ in STEPS:
+            for name, title in STEPS:
                 begin = time.monotonic()
                 getattr(faults, name)()
                 agents.wait_healthy()
@@ -202,8 +201,8 @@ def outage(o, agents):
         return f"{statistics.median(gaps):.2f}" + (f" ({min(gaps):.2f}-{max(gaps):.2f})" if len(gaps) > 1 else "") + f" | {statistics.median(v[2] for v in values):.0f}"
     longer = max(consumer - publisher for values in seen.values() for publisher, consumer, _ in values)
     return [f"{measured(version)} {o.runs} run{'s' if o.runs > 1 else ''} of each fault confirmed {account['confirmed']:,} messages, and {account['lost_count']} of them were lost. "
-            f"Consumers waited at most {max(longer, 0):.1f} s longer than the publisher.", "", "| fault | no confirm, s | fully recovered after, s | RabbitMQ alone: no confirm, s |", "|---|---|---|---|",
-            *(f"| {title} | {cells(seen[name])} | {peer} |" for name, title, peer in STEPS)], account["lost_count"]
+            f"Consumers waited at most {max(longer, 0):.1f} s longer than the publisher.", "", "| fault | no confirm, s | fully recovered after, s |", "|---|---|---|",
+            *(f"| {title} | {cells(seen[name])} |" for name, title in STEPS)], account["lost_count"]
 
 
 def main():

@@ -1,4 +1,4 @@
-"""Redis under Debian's Sentinel on this machine: three redis-servers with a sentinel beside each, in networks of their own, with the
+"""Redis under its Sentinel on this machine: three redis-servers with a sentinel beside each, in networks of their own, with the
 questions and faults of a Mainstay cluster (test/integration/networks.py), so that the same writers and the same judge serve both.
 
 Everything is as delivered, but down-after-milliseconds when the caller names it. Nobody restarts what was killed, unless told.
@@ -11,9 +11,9 @@ import procs
 from harness import Cluster, PortBook
 from networks import Switch, inside
 from redis_load import APP, PASSWORD, RedisLoad, Resp, RespError
-from redis_harness import RedisCluster, RedisMember
+from redis_harness import REDIS_BIN, RedisCluster, RedisMember
 
-SERVER = "/usr/bin/redis-server"
+SERVER = os.path.join(REDIS_BIN, "redis-server")
 NAME = "mymaster"
 USERS = f"user default on nopass ~* &* +@all\nuser {APP} on >{PASSWORD} ~* &* +@all\nuser watch on >{PASSWORD} +role +info +ping\n"
 

@@ -19,6 +19,7 @@ import tempfile
 import time
 
 import backup_tools
+import default_servers
 import marks
 from backup_server import Server
 from backup_tools import Mainstay, PgBackRest, Tool
@@ -70,7 +71,7 @@ def one_size(size: float, cores: int, o: argparse.Namespace) -> dict:
     with Server(o.build) as server:
         out(f"filling the database: {size:g} GB")
         server.fill(size)
-        programs = shutil.copytree(o.tools, os.path.join(server.scratch.path, "tools"))  # where the database's user can read them
+        programs = shutil.copytree(o.tools, os.path.join(server.scratch.path, "tools"), symlinks=True)  # where the database's user can read them
         tools = {"ours": Mainstay(programs, server), "peer": PgBackRest(programs, server, cores)}
         for number in range(o.runs):
             out(f"run {number + 1} of {o.runs} (load average {os.getloadavg()[0]:.1f})")
@@ -97,7 +98,8 @@ def table(data: dict) -> str:
 
     def row(title: str, cells: "list[str]") -> str:
         return f"| {title} | {' | '.join(cells)} |"
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])}, on {data['cores']} cores, with {data['segments']} segments of WAL after the backup. "
+    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}, on {data['cores']} cores, "
+            f"with {data['segments']} segments of WAL after the backup. "
             f"Each figure is the median of {data['runs']} runs.", "", row("", [f"{s['gigabytes']:.1f} GB" for s in sizes]), "|---" * (len(sizes) + 1) + "|"]
     for who, name, work in [*(("ours", "mainstay", work) for work in WORK), *(("peer", sizes[0]["peer_name"], work) for work in ("backup", "restore"))]:
         text += [row(f"{name}: {work} with {delay} ms, s", [cell(s[who][i][f"{work}_s"], ".1f") for s in sizes]) for i, delay in enumerate(DELAYS_MS)]
@@ -132,7 +134,8 @@ def main(argv: "list[str]") -> int:
     backup_tools.install(o.tools, barman=False)
     cores, load = len(os.sched_getaffinity(0)), os.getloadavg()[0]
     sizes = [one_size(size, cores, o) for size in o.size]
-    data = {"measured": datetime.date.today().isoformat(), "load": round(load, 1), "cores": cores, "runs": o.runs, "segments": o.segments,
+    data = {"server": default_servers.postgresql(),
+            "measured": datetime.date.today().isoformat(), "load": round(load, 1), "cores": cores, "runs": o.runs, "segments": o.segments,
             "delays_ms": DELAYS_MS, "sizes": sizes}
     out(table(data))
     if o.write_docs:
