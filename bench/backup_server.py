@@ -116,6 +116,7 @@ class Server(ArchivingCluster):
         """By this archive_command, or by the agent with backup.url and the like."""
         for name in ("url", "credentials", "ca"):
             self.overrides[f"backup/{name}"] = backup.get(name)
+        self.overrides["postgresql/parameters"]["archive_command"] = command
         m = self.member
         assert m.agent
         m.agent.terminate(30)
@@ -123,9 +124,7 @@ class Server(ArchivingCluster):
         self.wait_ready(120)
         if not backup:  # its place in the archive would keep all WAL
             m.superuser("SELECT count(pg_drop_replication_slot(slot_name)) FROM pg_replication_slots WHERE slot_name LIKE 'mainstay_archive%'")
-        quoted = command.replace("'", "''")
-        m.superuser(f"ALTER SYSTEM SET archive_command = '{quoted}'")
-        m.superuser("SELECT pg_reload_conf()")
+        self.wait("the server has the command", lambda: m.superuser("SHOW archive_command") == command, 60)
 
     def postmaster(self) -> int:
         pid = self.member.postmaster_pid()
