@@ -123,7 +123,7 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
   end_topic(rpc::Topic::kDrill);
   if (!a.gap.empty() && a.backup.empty())
     out.push_back(
-        absl::StrCat("The archive has a gap: what is written ", Gap(a), " cannot be restored. ", a.gap, "."));
+        absl::StrCat("The archive has a gap: what is written ", Gap(a), " cannot be restored: ", a.gap, "."));
   end_topic(rpc::Topic::kGap);
   return out;
 }

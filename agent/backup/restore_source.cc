@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "lib/backup/postgres/copy_settings.h"
+#include "lib/backup/postgres/former_files.h"
 #include "lib/backup/postgres/restore.h"
 #include "lib/backup/postgres/restore_plan.h"
 #include "lib/backup/postgres/server/recover.h"
@@ -25,7 +26,7 @@ namespace {
 constexpr Duration kPlanPatience = std::chrono::minutes(5);
 
 // A path beside the data directory for restored tablespaces and for the WAL that recovery reads.
-std::string RestoreWorkDir(const Config& config) { return config.postgresql.data_dir + ".restored"; }
+std::string RestoreWorkDir(const std::string& data_dir) { return data_dir + ".restored"; }
 
 void RemoveAll(const std::string& path) {
   std::error_code error;
@@ -50,15 +51,37 @@ absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
                    "they may have WAL that the archive lacks"));
 }
 
-std::string TimeLeft(const backup::RestoreProgress& now, Duration spent) {
-  if (now.stored_bytes == 0 || now.stored_bytes >= now.of) return "";
-  const double times = static_cast<double>(now.of - now.stored_bytes) / static_cast<double>(now.stored_bytes);
+std::string TimeLeft(const backup::RestoreProgress& now, uint64_t kept_bytes, Duration spent) {
+  if (now.stored_bytes <= kept_bytes || now.stored_bytes >= now.of) return "";
+  const double times =
+      static_cast<double>(now.of - now.stored_bytes) / static_cast<double>(now.stored_bytes - kept_bytes);
   return absl::StrCat(", about ", std::chrono::ceil<std::chrono::minutes>(spent * times).count(),
                       " min left");
 }
 
+// Keeps what it can of an interrupted bootstrap, and deletes the rest.
+absl::Status ResumeOrClear(backup::Restore& restore) {
+  restore.MakeResumable();
+  if (restore.Resume()) {
+    Log(mainstay::LogLevel::kInfo, "backup", "going on where an unfinished restore stopped",
+        {{"kept_bytes", restore.kept_bytes()}});
+  } else {
+    for (const std::string& dir : {restore.dir(), restore.TablespaceDir()})
+      MAINSTAY_RETURN_IF_ERROR(backup::DeleteTree(dir));
+  }
+  return backup::DeleteTree(restore.WalDir());
+}
+
+// Another member has restored the cluster. While the resume log exists, no server has used these folders.
+void DropUnfinishedRestore(const std::string& data_dir) {
+  const std::string beside = RestoreWorkDir(data_dir);
+  if (!engine::postgres::Exists(beside + ".resume") || engine::postgres::DataDir(data_dir, "").HasFiles())
+    return;
+  for (const char* suffix : {".wal", ".tablespaces", ".resume"}) RemoveAll(beside + suffix);
+}
+
 absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string& dir, int major,
-                                        const std::function<void(std::string)>& say) {
+                                        const std::function<bool(std::string)>& say) {
   const RestoreConfig& r = config.restore;
   MAINSTAY_ASSIGN_OR_RETURN(const std::string wal_folder, FreeWalFolder(config));
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<store::ObjectStore> store,
@@ -79,13 +102,14 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
        {"time", FormatUtcMillis(plan.target_ms == 0 ? plan.wal.complete_ms : plan.target_ms)}});
   if (!plan.lost.empty())
     Log(mainstay::LogLevel::kError, "backup", "later writes cannot be restored", {{"why", plan.lost}});
-  backup::Restore restore(plan, dir, store.get(), RestoreWorkDir(config));
-  RemoveAll(restore.WalDir());  // left by an interrupted bootstrap
-  RemoveAll(restore.TablespaceDir());
+  backup::Restore restore(plan, dir, store.get(), RestoreWorkDir(config.postgresql.data_dir));
+  MAINSTAY_RETURN_IF_ERROR(ResumeOrClear(restore));
   const MonoTime begun = BootClock().Now();
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch([&](const backup::RestoreProgress& now) {
-    say(absl::StrCat(now.doing, " of ", r.cluster, ", ", now.stored_bytes >> 20, " of ", now.of >> 20, " MB",
-                     TimeLeft(now, BootClock().Now() - begun)));
+    const bool wanted =
+        say(absl::StrCat(now.doing, " of ", r.cluster, ", ", now.stored_bytes >> 20, " of ", now.of >> 20,
+                         " MB", TimeLeft(now, restore.kept_bytes(), BootClock().Now() - begun)));
+    if (!wanted) store->Interrupt();
   }));
   MAINSTAY_RETURN_IF_ERROR(backup::CheckNewTablespaces(plan, restore));
   if (const std::string warning = restore.Warning(); !warning.empty())
@@ -107,12 +131,13 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
 }  // namespace
 
 void BootstrapFromArchive(const Config& config, engine::postgres::Options* options) {
+  options->drop_unfinished_restore = [dir = config.postgresql.data_dir] { DropUnfinishedRestore(dir); };
   if (config.restore.cluster.empty()) return;
   options->restore = [config](const std::string& dir, int major,
-                              const std::function<void(std::string)>& say) {
+                              const std::function<bool(std::string)>& say) {
     return RestoreInto(config, dir, major, say);
   };
-  options->restored = [config] { RemoveAll(RestoreWorkDir(config) + ".wal"); };
+  options->restored = [config] { RemoveAll(RestoreWorkDir(config.postgresql.data_dir) + ".wal"); };
 }
 
 }  // namespace mainstay::agent

@@ -65,6 +65,7 @@ election::Settings ToSettings(const v1::AgentConfig& m) {
   s.takeover =
       e.takeover() == v1::Election::TAKEOVER_LEASE ? election::Takeover::kLease : election::Takeover::kQuorum;
   s.failsafe = e.failsafe();
+  s.bootstrap_resumes = !m.restore().cluster().empty();
   return s;
 }
 

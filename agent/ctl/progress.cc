@@ -22,6 +22,7 @@ namespace {
 constexpr Duration kQuick = std::chrono::seconds(2);  // faster work shows no progress
 constexpr auto kRedraw = std::chrono::seconds(1);
 constexpr Duration kLineEvery = std::chrono::seconds(10);
+constexpr Duration kStalled = std::chrono::seconds(5);
 constexpr char kWipe[] = "\r\033[K";
 
 // State for the signal handler, which must not touch a std::string.
@@ -75,7 +76,11 @@ void Progress::SetByteProgress(const std::string& what, uint64_t bytes, uint64_t
     first_bytes_ = bytes;
   }
   std::string text = absl::StrCat(what, ": ", Bytes(bytes), of == 0 || bytes > of ? "" : " of " + Bytes(of));
-  if (bytes > first_bytes_ && bytes < of && now - first_at_ >= kQuick) {
+  if (std::exchange(last_bytes_, bytes) != bytes || first_at_ == now) moved_at_ = now;
+  if (bytes < of && now - moved_at_ >= kStalled) {
+    absl::StrAppend(&text, " (stalled for ",
+                    FormatSeconds(std::chrono::duration<double>(now - moved_at_).count()), ")");
+  } else if (bytes > first_bytes_ && bytes < of && now - first_at_ >= kQuick) {
     const double left = static_cast<double>(of - bytes) / static_cast<double>(bytes - first_bytes_);
     absl::StrAppend(&text, " (", FormatSeconds(std::chrono::duration<double>(now - first_at_).count() * left),
                     " left)");

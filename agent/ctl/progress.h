@@ -44,6 +44,8 @@ class Progress {
   std::string what_;
   MonoTime since_;
   // For SetByteProgress: the speed is measured since `first_at_`, when `first_bytes_` of `of_` were done.
+  uint64_t last_bytes_ = 0;
+  MonoTime moved_at_;
   MonoTime first_at_, line_at_ = BootClock().Now();
   uint64_t first_bytes_ = 0, of_ = 0;
   bool shown_ = false;

@@ -1,5 +1,6 @@
 #include "agent/driver/status_warnings.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 #include <vector>
@@ -55,12 +56,30 @@ std::string FormerClusterWarning(const State& s, const ViewExtras& extras, MonoT
                       remove, " to begin a new cluster.");
 }
 
+bool BootstrapUnfinished(const State& s) {
+  return s.lock == election::LockView::kPresent && s.view != nullptr && s.view->cluster_id.empty() &&
+         s.db.empty;
+}
+
+// Nobody bootstraps again before the member that had begun has said that it has no data (rows_bootstrap.cc).
+bool BootstrapperIsAway(const State& s, MonoTime now) {
+  return BootstrapUnfinished(s) && s.view->holder_name != s.set->self.name &&
+         std::none_of(s.peers.begin(), s.peers.end(), [&](const election::Peer& p) {
+           return p.report.name == s.view->holder_name && now - p.at < s.set->suspicion;
+         });
+}
+
 // Why there is no primary; "" until the lock was read.
 std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime now) {
   if (s.lock == election::LockView::kAbsent && s.db.empty && !s.set->expected.empty()) {
     return "There is no cluster yet. It is created when more than half of the members are up and have no "
            "data: " +
            s.set->self.name + ", " + absl::StrJoin(s.set->expected, ", ") + ".";
+  }
+  if (BootstrapperIsAway(s, now)) {
+    return "There is no cluster yet: " + s.view->holder_name +
+           " had begun to create it, and does not answer. Start it again, with an empty volume if its own is "
+           "lost.";
   }
   if (now < election::NextOpeningAt(s)) {
     return "There is no primary: the last " + std::to_string(s.view->failed_openings.size()) +
@@ -106,6 +125,9 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn(Topic::kMember,
          "A database operation of this agent hangs: check the database's log and its file system.");
   AddLockWarnings(s, extras, v);
+  const bool bootstraps = BootstrapUnfinished(s);  // there is nothing to follow yet
+  if (bootstraps && s.lead && !details.activity.empty())
+    warn(Topic::kWrites, "There is no cluster yet: this member creates it (" + details.activity + ").");
   if (v->paused)
     warn(Topic::kFailover, "Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
   if (v->fenced)
@@ -117,7 +139,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
              " was requested. If this lasts, check that the replicas are streaming, and run `mainstay why`.");
   }
   if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
-      s.view->voters.empty() && s.lead && v->members.size() > 1) {
+      s.view->voters.empty() && s.lead && v->members.size() > 1 && !bootstraps) {
     warn(Topic::kFailover,
          "No replica acknowledges writes: a failover now would need an administrator. Bring a replica back.");
   }
@@ -127,8 +149,8 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   }
   for (const std::string& peer : extras.peer_warnings) warn(Topic::kMember, peer);
   // One failed attempt to follow is part of every failover. One to open may be the reason why nobody leads.
-  const bool explains = v->leader.empty() && extras.failure.operation != "follow";
-  if (extras.failure.times > (explains ? 0 : 1))
+  const bool follows = extras.failure.operation == "follow", explains = v->leader.empty() && !follows;
+  if (extras.failure.times > (explains ? 0 : 1) && !(follows && bootstraps))
     warn(Topic::kMember, "On this member, " + Sentence(extras.failure) + ".");
   if (!extras.refused.empty()) warn(Topic::kSettings, extras.refused);
   for (const std::string& doubt : extras.doubts)

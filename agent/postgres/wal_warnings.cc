@@ -4,6 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/runtime/base/resource_warnings.h"
+#include "lib/base/file.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/held_wal.h"
 #include "lib/engine/postgres/datadir/wal_volume.h"
 
@@ -24,6 +26,13 @@ std::vector<std::string> WalWarnings(const std::string& data_dir, const std::str
   if (!wal_dir.empty() && engine::postgres::HasWalElsewhere(data_dir, wal_dir)) {
     out.push_back(absl::StrCat("pg_wal is not in postgresql.wal_dir (", wal_dir, "). Run `mainstay reinit ",
                                self, "` while this member is a replica: the new copy has its WAL there."));
+  }
+  // A running restore holds this lock.
+  if (const std::string copy = engine::postgres::DataDir(data_dir, self).Earlier();
+      engine::postgres::Exists(copy + ".wal") && FileLock::AcquireDir(data_dir, BootClock().Now()).ok()) {
+    out.push_back(
+        absl::StrCat("A restore in place was interrupted, and its copy takes room. Run it again, or delete ",
+                     copy, " and ", copy, ".wal."));
   }
   return out;
 }

@@ -11,13 +11,19 @@ ObjectReader::ObjectReader(store::ObjectStore* store, size_t count, const ReadAh
                            Options options)
     : name_of_(name_of),
       options_(std::move(options)),
-      objects_(store, count, name_of, {.checksum = options_.checksum}),
+      objects_(store, count, name_of, {.checksum = options_.checksum, .on_wait = [this] { Report(); }}),
       plain_([this](absl::string_view piece) { return (*sink_)(piece); }) {}
 
-absl::Status ObjectReader::Read(bool last, uint64_t* stored) {
+void ObjectReader::Report() {
+  reported_at_ = BootClock().Now();
+  if (options_.on_read) options_.on_read(std::exchange(unreported_, 0));
+}
+
+absl::Status ObjectReader::Read(bool last) {
   absl::Status written;
   const absl::Status got = objects_.Next([&](absl::string_view piece) {
-    *stored += piece.size();
+    unreported_ += piece.size();
+    if (BootClock().Now() - reported_at_ >= kProgressInterval) Report();
     return written = plain_.Write(piece);
   });
   MAINSTAY_RETURN_IF_ERROR(written);
@@ -29,11 +35,10 @@ absl::Status ObjectReader::Read(bool last, uint64_t* stored) {
 
 absl::Status ObjectReader::Next(const Sink& sink, bool last) {
   sink_ = &sink;
-  uint64_t stored = 0;
-  const absl::Status status = Read(last, &stored);
+  const absl::Status status = Read(last);
   sink_ = nullptr;
   if (last || !status.ok()) plain_.Reset();
-  if (options_.on_read) options_.on_read(stored);
+  Report();
   return WithObjectName(status, name_of_(next_++));
 }
 
@@ -48,7 +53,7 @@ absl::Status ReadParts(store::ObjectStore* store, const std::string& folder, Par
   ObjectReader parts(store, count, name, std::move(options));
   for (uint32_t part = 1; part <= count; ++part) {
     MAINSTAY_RETURN_IF_ERROR(parts.Next(sink, part == count));
-    if (range.after_part) MAINSTAY_RETURN_IF_ERROR(range.after_part());
+    if (range.after_part) range.after_part();
   }
   return absl::OkStatus();
 }

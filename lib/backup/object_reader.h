@@ -21,8 +21,9 @@ namespace mainstay::backup {
 class ObjectReader {
  public:
   struct Options {
-    bool checksum = true;                   // see store::Range
-    std::function<void(uint64_t)> on_read;  // after each object, with the bytes that were downloaded of it
+    bool checksum = true;  // see store::Range
+    // With the bytes downloaded since the last call: after each object, and each second during a slow one.
+    std::function<void(uint64_t)> on_read;
   };
   ObjectReader(store::ObjectStore* store, size_t count, const ReadAhead::Names& name_of, Options options);
 
@@ -31,19 +32,22 @@ class ObjectReader {
   absl::Status Next(const Sink& sink, bool last);
 
  private:
-  absl::Status Read(bool last, uint64_t* stored);
+  absl::Status Read(bool last);
+  void Report();
 
   const ReadAhead::Names name_of_;
   const Options options_;
   size_t next_ = 0;
   const Sink* sink_ = nullptr;  // during Next
+  uint64_t unreported_ = 0;
+  MonoTime reported_at_ = BootClock().Now();
   ReadAhead objects_;
   ParallelDecompressor plain_;
 };
 
 struct PartRange {
-  uint32_t skip = 0;                         // so many parts at the start are left out
-  std::function<absl::Status()> after_part;  // called when the sink has all of a part, and it was intact
+  uint32_t skip = 0;                 // so many parts at the start are left out
+  std::function<void()> after_part;  // called when the sink has all of a part, and it was intact
 };
 // Reads the parts of `stream`, which lie in `folder`. The caller compares the length.
 absl::Status ReadParts(store::ObjectStore* store, const std::string& folder, PartNamer name_of,

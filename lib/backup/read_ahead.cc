@@ -55,9 +55,14 @@ class ReadAhead::Download {
   }
 
   // The next bytes, which stay valid until Release; none: the download has ended.
-  absl::string_view Peek() {
+  absl::string_view Peek(const Options& options) {
     std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return ended_ || held() >= kHandOver; });
+    while (!changed_.wait_for(lock, kProgressInterval, [this] { return ended_ || held() >= kHandOver; }) &&
+           held() == 0) {
+      lock.unlock();
+      if (options.on_wait) options.on_wait();
+      lock.lock();
+    }
     const size_t at = taken_ % kDownloadBuffer;
     return {ring_->data() + at, std::min({held(), kHandOver, kDownloadBuffer - at})};
   }
@@ -111,7 +116,7 @@ ReadAhead::ReadAhead(store::ObjectStore* store, size_t count, Names name_of, Opt
     : store_(store),
       count_(count),
       name_of_(std::move(name_of)),
-      options_(options),
+      options_(std::move(options)),
       lanes_(kDownloads),
       pipeline_("download", kDownloads) {}
 
@@ -120,7 +125,7 @@ ReadAhead::~ReadAhead() {
 }
 
 absl::Status ReadAhead::StartMore() {
-  while (count_ > 1 && started_ < count_ && !pipeline_.full()) {
+  while (started_ < count_ && !pipeline_.full()) {
     Download* const lane = &lanes_[pipeline_.next()];
     MAINSTAY_ASSIGN_OR_RETURN(const bool connected, lane->Prepare(store_));
     if (!connected) break;
@@ -136,7 +141,7 @@ absl::Status ReadAhead::Next(const store::Sink& sink) {
                        BootClock().Now() + options_.timeout);
   }
   Download& lane = lanes_[pipeline_.oldest()];
-  for (absl::string_view piece = lane.Peek(); !piece.empty(); piece = lane.Peek()) {
+  for (absl::string_view piece = lane.Peek(options_); !piece.empty(); piece = lane.Peek(options_)) {
     // What is buffered may unpack to gigabytes.
     absl::Status status = store_->interrupted() ? absl::CancelledError("interrupted") : sink(piece);
     if (!status.ok()) {

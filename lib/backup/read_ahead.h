@@ -4,8 +4,8 @@
 //   for (size_t i = 0; i < count; ++i) MAINSTAY_RETURN_IF_ERROR(objects.Next(sink));
 //
 // Each download has its own connection and thread, which also decrypts and checks the storage's checksum. An
-// object's error is returned only when its turn comes, so objects that nobody asks for may be damaged. A single
-// object, and a store without further connections, are read on the caller's thread.
+// object's error is returned only when its turn comes, so objects that nobody asks for may be damaged. A store
+// without further connections is read on the caller's thread.
 //
 // Memory: kDownloads times kDownloadBuffer, however large the objects are: a download waits when its buffer is
 // full. Errors: those of the storage and of the sink; the next object can still be read.
@@ -28,6 +28,7 @@ namespace mainstay::backup {
 
 inline constexpr size_t kDownloads = 6;
 inline constexpr size_t kDownloadBuffer = 4 << 20;
+inline constexpr Duration kProgressInterval = std::chrono::seconds(1);
 
 class ReadAhead {
  public:
@@ -35,6 +36,7 @@ class ReadAhead {
   struct Options {
     bool checksum = true;              // see store::Range
     Duration timeout = kPartPatience;  // for each object
+    std::function<void()> on_wait{};   // after each kProgressInterval in which a download has brought nothing
   };
   ReadAhead(store::ObjectStore* store, size_t count, Names name_of, Options options);
   ~ReadAhead();

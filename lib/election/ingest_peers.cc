@@ -159,6 +159,7 @@ void IngestPeer(Context& c, const PeerReport& e) {
     if (s.peers.size() >= kMaxMembers) return;
     it = s.peers.insert(it, Peer{});
   }
+  if (!PeerFresh(s, *it, c.now)) it->since = c.now;
   it->report = e;
   it->at = c.now;
   s.memory.max_epoch = std::max({s.memory.max_epoch, e.record_epoch, e.promised});

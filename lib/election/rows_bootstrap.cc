@@ -14,6 +14,19 @@ static bool NoCluster(const Context& c) {
          (s.view->release.released || c.now >= s.seen_at + LeaseWait(s));
 }
 
+// The member that has begun a restore has the first turn when it is back, unless its restore has failed. It
+// waits L itself.
+static bool AnotherMayResume(const Context& c) {
+  const State& s = c.s;
+  if (!c.set().bootstrap_resumes || !Present(s)) return false;
+  const Record& r = *s.view;
+  if (r.release.released && !r.failed_openings.empty() && r.failed_openings.back() == r.holder_name)
+    return false;
+  return std::any_of(s.peers.begin(), s.peers.end(), [&](const Peer& p) {
+    return p.report.name == r.holder_name && c.now < std::max(s.seen_at, p.since) + 3 * LeaseWait(s);
+  });
+}
+
 bool BootstrapDue(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || !NoCluster(c) || !s.db.empty || !StoreIdle(s) || s.must_read || s.shutdown)
@@ -24,7 +37,7 @@ bool BootstrapDue(const Context& c) {
   // installation may, once an administrator has deleted that record.
   const bool only_read = s.memory.lineage == 0 && s.memory.held == 0 && s.lock != LockView::kDamaged;
   if (!s.memory.cluster_id.empty() && !only_read) return false;
-  if (c.now < NextOpeningAt(s)) return false;
+  if (c.now < NextOpeningAt(s) || AnotherMayResume(c)) return false;
   std::vector<Name> ask = s.memory.known;
   for (const Name& n : c.set().expected) Insert(&ask, n);
   size_t empty = 0;

@@ -128,13 +128,14 @@ void ActPrimary(Context& c) {
 bool OpenUnwanted(const Context& c) {
   const State& s = c.s;
   const bool second = s.db_known && s.db.empty && SecondCluster(c);
-  return (c.s.memory.fenced || c.s.shutdown || second) && c.set().database && EngineIdle(c.s) &&
+  const bool restores = c.set().bootstrap_resumes && s.engine.op == EngineOp::kBootstrap;  // maybe for hours
+  return (c.s.memory.fenced || c.s.shutdown || second) && c.set().database && (EngineIdle(c.s) || restores) &&
          StoreIdle(c.s) && c.s.open_epoch == 0 && !c.s.db.writable;
 }
 
 void ActOpenUnwanted(Context& c) {
   State& s = c.s;
-  if (!s.frozen || s.tried_open == s.view->epoch) {
+  if (!s.frozen || !EngineIdle(s) || s.tried_open == s.view->epoch) {
     GiveUp(c, "a shutdown or a fence was requested meanwhile");
     return;
   }

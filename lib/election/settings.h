@@ -51,6 +51,8 @@ struct Settings {
   // A quorum takeover need not wait for S if the holder's node answers no connection attempt for this long
   // (NodeToProbe in core.h). 0: it always waits.
   Duration dead_node = std::chrono::milliseconds(800);
+  // The bootstrap is a restore, with which the member that has begun it can go on after an interruption.
+  bool bootstrap_resumes = false;
 };
 
 // "" when safe; otherwise the arithmetic and the remedy, one line for each problem.

@@ -52,6 +52,7 @@ struct StoreRequest {
 struct Peer {
   PeerReport report;
   MonoTime at;
+  MonoTime since{};  // its first report after a silence
   friend bool operator<(const Peer& p, const Name& n) { return p.report.name < n; }
 };
 

@@ -156,6 +156,16 @@ class ArchivingCluster(Cluster):
             go_on.set()
 
     @contextlib.contextmanager
+    def parts_read(self):
+        """Gives a list, which gets the parts of base backups that are downloaded."""
+        parts, before = [], self.storage.storage.before
+        self.storage.storage.before = lambda verb, path: parts.append(path) if verb == "GET" and "/base-0" in path.partition("?")[0] else None
+        try:
+            yield parts
+        finally:
+            self.storage.storage.before = before
+
+    @contextlib.contextmanager
     def held(self, member, verb, part, *args):
         """`mainstay ARGS`, which waits for such an answer."""
         with self.holding(verb, part) as reached:

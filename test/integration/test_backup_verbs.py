@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """`backup`, `backup verify` and `restore --to` as a person meets them: what they say, interruptions, a storage that deletes nothing."""
+import contextlib
+import glob
 import json
 import os
 import pty
@@ -82,11 +84,57 @@ class Verbs(Case):
         with self.c.held(self.m, "GET", "/wal/0", "restore", "--to", self.to) as process:
             process.kill()
             process.communicate()
-        asked = []
-        self.storage.before = lambda verb, path: asked.append(path.partition("?")[0])
-        self.assertEqual(self.restored(), 1000)
-        self.assertEqual([path for path in asked if "/base-0" in path], [])
+        with self.c.parts_read() as parts:
+            self.assertEqual(self.restored(), 1000)
+        self.assertEqual(parts, [])
         self.assertFalse(os.path.exists(self.to + ".resume"))
+
+    def test_a_stalled_restore_says_so(self):
+        with self.c.held(self.m, "GET", "/wal/0", "restore", "--to", self.to) as process:
+            line = process.stderr.readline() if select.select([process.stderr], [], [], BOUND)[0] else ""
+            process.kill()
+            process.communicate()
+        self.assertRegex(line, r"copying WAL: .* \(stalled for \d")
+
+    @contextlib.contextmanager
+    def half_restored(self, terminated=False):
+        """A new cluster of three, and its member that went away while it restored."""
+        self.c.await_archived()
+        source = {"restore/cluster": "demo", **{f"restore/{key}": self.c.overrides[f"backup/{key}"] for key in ("url", "credentials")}}
+        with ArchivingCluster(3, profile="fast", name="next", storage="directory", overrides=source) as fresh:
+            with self.c.holding("GET", "/wal/0") as reached:
+                fresh.start()
+                self.assertTrue(reached.wait(BOUND))
+                [first] = [m for m in fresh.members if os.path.exists(m.data_dir + ".restored.resume/point")]
+                fresh.wait("status has the progress", lambda: "this member creates it (bootstrap: copying" in str(first.status()), BOUND)
+                self.assertNotIn("Bring a replica back", str(first.status()))
+                if terminated:
+                    first.agent.terminate(BOUND)
+                    self.assertNotIn("the handover timed out", first.agent_text())
+                first.kill_all()
+            yield fresh, first
+
+    def test_a_new_cluster_waits_for_the_member_that_has_begun(self):
+        for terminated in (False, True):
+            with self.subTest(terminated=terminated):
+                self.goes_on_when_back(terminated)
+
+    def goes_on_when_back(self, terminated):
+        with self.half_restored(terminated) as (fresh, first), self.c.parts_read() as parts:
+            other = next(m for m in fresh.members if m is not first)
+            waits = f"{first.name} had begun to create it, and does not answer"
+            fresh.wait("status says why", lambda: waits in " ".join(other.ctl("status", check=False).stdout.split()), BOUND)
+            first.start()
+            self.assertIs(fresh.wait_ready(2 * BOUND), first)
+            self.assertEqual((parts, first.sql("SELECT count(*) FROM orders")), ([], [(1000,)]))
+
+    def test_another_member_starts_over_if_that_one_may_not(self):
+        with self.half_restored() as (fresh, first):
+            first.overrides["tags/no_failover"] = True
+            first.start()
+            self.assertIsNot(fresh.wait_primary(2 * BOUND), first)
+            fresh.wait("it has cloned", lambda: first.http("/replica")[0] == 200, BOUND)
+            self.assertEqual((glob.glob(first.data_dir + ".restored*"), first.sql("SELECT count(*) FROM orders")), ([], [(1000,)]))
 
     def test_object_lock(self):
         """No deletion succeeds: archive, backups and restores go on, and what was refused goes when the lock has ended."""
@@ -137,6 +185,7 @@ class Fleet(ClusterWithCoordinators, ArchivingCluster):
 
 class Progress(Case, CoordinatorCase):
     CLUSTER = Fleet
+    OPTIONS = {**Case.OPTIONS, "overrides": {"backup/full_interval": "0s"}}  # the size of an increment is not known beforehand
 
     def on_a_terminal(self, argv):
         screen, terminal = pty.openpty()

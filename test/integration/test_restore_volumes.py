@@ -134,6 +134,23 @@ class Volumes(ClusterCase):
         self.m.archive(*restore)
         self.assertEqual(self.rows(), 1000)
 
+    def test_a_killed_restore_goes_on(self):
+        """As when the connection of `kubectl exec` ends. A file that has changed meanwhile is not trusted."""
+        restore = self.backed_up()
+        for damaged in (False, True):
+            with self.c.held(self.m, "GET", "/wal/0", *restore) as process:
+                process.send_signal(signal.SIGHUP)
+                process.communicate(timeout=BOUND)
+            self.c.wait("status tells of the copy", lambda: "restore in place was interrupted" in str(self.m.status()), BOUND)
+            if damaged:
+                os.truncate(self.m.data_dir + ".earlier/global/pg_control", 0)
+            with self.c.parts_read() as parts:
+                self.assertEqual("Going on where" in self.m.archive(*restore).stdout, not damaged)
+            self.assertEqual((bool(parts), self.rows()), (damaged, 1000))
+            self.assertEqual(os.path.dirname(os.path.realpath(self.m.data_dir + "/pg_wal")), self.c.wal)
+            self.assertEqual(glob.glob(self.m.data_dir + ".earlier.resume"), [])
+            self.m.sql("DELETE FROM orders WHERE id > 10")
+
     def folders(self):
         return [sorted(glob.glob(disk.folder + "/*/")) for disk in self.c.disks]
 

@@ -19,6 +19,7 @@
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/conf/standby_minimums.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/own_conf.h"
 #include "lib/engine/postgres/datadir/volumes.h"
 #include "lib/engine/postgres/wal/lsn.h"
@@ -97,14 +98,14 @@ absl::Status Restore::ReadStream(const BackupInfo& backup, const BackupStream& s
   uint64_t bytes = part_.part_bytes;
   const Sink counted = [&](absl::string_view piece) {
     bytes += piece.size();
-    return sink(piece);
+    MAINSTAY_RETURN_IF_ERROR(sink(piece));
+    return log_ && log_->due() ? SavePoint() : absl::OkStatus();
   };
   const auto after_part = [&] {
     part_ = {.stream = part_.stream,
              .parts = part_.parts + 1,
              .part_bytes = bytes,
              .stored_bytes = progress_.stored_bytes};
-    return log_ && log_->due() ? SavePoint() : absl::OkStatus();
   };
   MAINSTAY_RETURN_IF_ERROR(
       MissingIsDataLoss(ReadParts(store_, backup.Folder(plan_.archive), PartName, stream, Reading(), counted,
@@ -271,6 +272,16 @@ absl::Status Restore::WriteSettings() const {
   return AtomicWriteFile(dir_ + "/recovery.signal", "", {.mode = 0600});
 }
 
+std::map<std::string, uint64_t> Restore::RoomNeeded() const {
+  std::map<std::string, uint64_t> needed = plan_.backup.RoomNeeded();
+  const std::vector<BackupStream>& streams = plan_.backup.Chain().front()->streams;
+  for (size_t i = 0; i < streams.size() && i <= point_.stream; ++i) {
+    uint64_t& bytes = needed[streams[i].name];
+    bytes -= std::min(bytes, i < point_.stream ? streams[i].bytes : point_.entry_bytes);
+  }
+  return needed;
+}
+
 // Fails early, before hours of copying.
 absl::Status Restore::CheckRoom() const {
   std::vector<engine::postgres::RoomNeeded> needs = {{WalDir(), LeastWalBytes(plan_)}};
@@ -285,18 +296,24 @@ absl::Status Restore::CheckRoom() const {
 
 void Restore::MakeResumable(Duration interval) {
   const std::string backup = plan_.backup.Chain().front()->Folder(plan_.archive);
-  log_.emplace(beside_ + ".resume", absl::StrCat(store_->Describe(), "/", backup, " into ", dir_), interval);
+  std::string what = absl::StrCat(store_->Describe(), "/", backup, " into ", dir_);
+  for (const auto& [tablespace, folder] : folders_)
+    absl::StrAppend(&what, ", ", tablespace, " into ", folder);
+  log_.emplace(beside_ + ".resume", what, interval);
 }
 
 bool Restore::Resume() {
   const std::optional<ResumePoint> point = log_ ? log_->Load() : std::nullopt;
   point_ = point.value_or(ResumePoint());
+  kept_bytes_ = point_.stored_bytes;
   return resumed_ = point.has_value();
 }
 
 absl::Status Restore::SavePoint() {
   if (!log_) return absl::OkStatus();
   for (const std::string& dir : {dir_, TablespaceDir()}) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(dir));
+  for (const auto& [tablespace, folder] : folders_)
+    if (engine::postgres::Exists(folder)) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(folder));
   return log_->Save(point_);
 }
 

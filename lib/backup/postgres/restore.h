@@ -17,6 +17,7 @@
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_RESTORE_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_RESTORE_H_
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -54,11 +55,15 @@ class Restore {
         timeline_(plan_.backup.timeline) {}
   // Downloading WAL leaves this much free on the volume, which a running server shares.
   void KeepFree(uint64_t bytes) { keep_free_ = bytes; }
-  // Saves from time to time how far the full backup is unpacked. Not with `folders`.
+  void AvoidTimelinesUpTo(uint32_t used) { plan_.highest_timeline = std::max(plan_.highest_timeline, used); }
+  // Saves from time to time how far the full backup is unpacked.
   void MakeResumable(Duration interval = std::chrono::seconds(10));
   // After MakeResumable. True: the directories hold an interrupted restore of the same full backup, and Run will
   // go on with it once the caller has emptied WalDir(). Increments and WAL are always copied anew.
   bool Resume();
+  uint64_t kept_bytes() const { return kept_bytes_; }  // of the storage, which Resume has saved reading
+  // Before Fetch: the bytes that each stream still needs on disk.
+  std::map<std::string, uint64_t> RoomNeeded() const;
   absl::Status Run(const std::function<void(const RestoreProgress&)>& tell);
   // Downloads only the data and the WAL; the caller writes Settings() and recovery.signal.
   absl::Status Fetch(const std::function<void(const RestoreProgress&)>& tell);
@@ -94,7 +99,7 @@ class Restore {
   absl::Status FetchPiece(const WalObject& piece, const ReadPiece& read, int fd);
   absl::Status WriteSettings() const;
 
-  const RestorePlan plan_;
+  RestorePlan plan_;
   const std::string dir_;
   const std::string beside_;
   const std::map<std::string, std::string> folders_;
@@ -107,6 +112,7 @@ class Restore {
   RestoreProgress progress_;
   std::optional<ResumeLog> log_;  // until the unpacked files begin to change
   bool resumed_ = false;
+  uint64_t kept_bytes_ = 0;
   ResumePoint point_;  // after the last complete entry; without log_, always at the start of a stream
   ResumePoint part_;   // the start of the part that is being unpacked
   std::optional<engine::postgres::WalScan> scan_;  // of the WAL that was copied

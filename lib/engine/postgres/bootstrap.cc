@@ -1,6 +1,6 @@
 // Bootstrap of a new cluster: runs initdb (or a restore) beside the data directory, swaps it in, creates the
 // roles and runs the init scripts in an isolated server, and stops it cleanly. After an interruption the data
-// count as empty and the bootstrap starts over, because `mainstay.founding` is removed last.
+// count as empty and the bootstrap runs again, because `mainstay.founding` is removed last.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -107,10 +107,10 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(EnsurePasswords(options_));
   std::string recovery;
   if (options_.restore) {
-    MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
     MAINSTAY_ASSIGN_OR_RETURN(
         recovery, options_.restore(dir_.New(), binaries_.checked_major(), [this](const std::string& doing) {
           board_.SetActivity("bootstrap: " + doing);
+          return !canceller_.cancelled();
         }));
     if (!options_.wal_dir.empty()) MAINSTAY_RETURN_IF_ERROR(LinkWal(dir_.New(), NewWalFolder(options_)));
   } else {

@@ -45,6 +45,7 @@ Cloner::Cloner(const Instance& instance, const SettingsGuard& guard, ConfStore& 
 absl::StatusOr<CopyPlan> Cloner::PlanClone(Connection* session, const std::string& system_id,
                                            MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(dir_.New(), deadline));
+  if (options_.drop_unfinished_restore) options_.drop_unfinished_restore();
   if (!options_.wal_dir.empty())
     MAINSTAY_RETURN_IF_ERROR(RemoveUnusedWal(options_, dir_.OldDirectories(), deadline));
   MAINSTAY_ASSIGN_OR_RETURN(CopyPlan plan,

@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "lib/backup/postgres/copy_settings.h"
+#include "lib/backup/postgres/former_files.h"
 #include "lib/backup/postgres/server/recover.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
@@ -130,6 +131,7 @@ absl::Status InPlace::RemoveLeftovers() {
   shim_.ClearCancel();
   // Remove the marker first: half-deleted data must not count as complete.
   MAINSTAY_RETURN_IF_ERROR(postgres::Remove(data_.Earlier() + postgres::kRestoredFile));
+  MAINSTAY_RETURN_IF_ERROR(DeleteTree(data_.Earlier() + ".resume"));
   MAINSTAY_RETURN_IF_ERROR(KeepSwapped());
   for (const std::string& left :
        {data_.Earlier(), data_.Earlier() + ".wal", data_.Earlier() + ".tablespaces"})
@@ -139,6 +141,11 @@ absl::Status InPlace::RemoveLeftovers() {
   const postgres::CopyFolders folders(options_.member, system_id);
   for (const postgres::Tablespace& t : used)
     MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(t.folder, used, In(kSoon * 10)));
+  return PlaceWal();
+}
+
+// Also deletes the WAL folder of an interrupted restore.
+absl::Status InPlace::PlaceWal() {
   const auto wal = postgres::WalFolderForCopy(data_.path(), In(kSoon * 10), data_.OldDirectories());
   wal_folder_ = wal.value_or("");
   if (!absl::IsFailedPrecondition(wal.status())) return wal.status();
@@ -159,28 +166,46 @@ absl::Status InPlace::Check() {
                                                       plan_.backup.server_version / 10000, ", and ", major,
                                                       " runs here"));
   }
+  MAINSTAY_RETURN_IF_ERROR(Lock());
+  MAINSTAY_RETURN_IF_ERROR(PlanCopy());
+  if (!restore_->Resume()) return StartOver();
+  MAINSTAY_RETURN_IF_ERROR(RemoveWhenFree(&shim_, restore_->WalDir()));
+  MAINSTAY_RETURN_IF_ERROR(PlaceWal());
+  // The half-copied files count twice here, so there may be room without them.
+  return CheckRoom().ok() ? absl::OkStatus() : StartOver();
+}
+
+absl::Status InPlace::StartOver() {
   MAINSTAY_RETURN_IF_ERROR(RemoveLeftovers());
-  MAINSTAY_RETURN_IF_ERROR(PlaceTablespaces());
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present, TablespacesInUse());
+  const postgres::CopyFolders folders(options_.member, plan_.archive.system_id);
+  for (const BackupStream& stream : plan_.backup.streams) {
+    if (folders_.contains(stream.name))
+      MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(stream.location, present, In(kSoon)));
+  }
+  MAINSTAY_RETURN_IF_ERROR(PlanCopy());
   return CheckRoom();
 }
 
 // Places each restored tablespace on its present volume, beside the present copy.
-absl::Status InPlace::PlaceTablespaces() {
+absl::Status InPlace::PlanCopy() {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present, TablespacesInUse());
   const postgres::CopyFolders folders(options_.member, plan_.archive.system_id);
   for (const BackupStream& stream : plan_.backup.streams) {
     if (!absl::StartsWith(stream.location, "/"))
       continue;  // the data directory, or a tablespace inside of it
-    MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(stream.location, present, In(kSoon)));
     MAINSTAY_ASSIGN_OR_RETURN(folders_[stream.name], folders.Choose(stream.location, present));
   }
+  restore_ = std::make_unique<Restore>(plan_, data_.Earlier(), store_, data_.Earlier(), folders_);
+  restore_->KeepFree(kRoomForServer);
+  restore_->MakeResumable();
   return absl::OkStatus();
 }
 
 absl::Status InPlace::CheckRoom() const {
   std::vector<postgres::RoomNeeded> room;
   uint64_t inside = kRoomForServer;
-  for (const auto& [stream, bytes] : plan_.backup.RoomNeeded()) {
+  for (const auto& [stream, bytes] : restore_->RoomNeeded()) {
     const auto own = folders_.find(stream);
     if (own == folders_.end()) {
       inside += bytes;
@@ -205,11 +230,10 @@ void InPlace::Cancel() {
 
 absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tell) {
   const std::string dir = data_.Earlier();
-  RestorePlan plan = plan_;  // the members' timeline may not be archived yet
+  Restore& restore = *restore_;
+  // The members' timeline may not be archived yet.
   MAINSTAY_ASSIGN_OR_RETURN(const auto histories, HistoryFiles(data_.In("pg_wal")));
-  if (!histories.empty()) plan.highest_timeline = std::max(plan.highest_timeline, histories.rbegin()->first);
-  Restore restore(std::move(plan), dir, store_, dir, folders_);
-  restore.KeepFree(kRoomForServer);
+  if (!histories.empty()) restore.AvoidTimelinesUpTo(histories.rbegin()->first);
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
   warning_ = restore.Warning();
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(postgres::LinkWal(dir, wal_folder_));

@@ -5,8 +5,8 @@
 //   MAINSTAY_RETURN_IF_ERROR(restore.Check());
 //   MAINSTAY_RETURN_IF_ERROR(restore.Run(tell));
 //
-// The running server is not touched: if Run fails or is interrupted, nothing has changed, and the next Run
-// starts over. The shim replays the WAL with postgres in single-user mode.
+// The running server is not touched: if Run fails or is interrupted, nothing has changed. The next restore
+// keeps what it can of the files that are left. The shim replays the WAL with postgres in single-user mode.
 //
 // Errors: FailedPrecondition (another cluster's archive, another major version, another restore running);
 // ResourceExhausted (no room beside the present data); those of the storage, files and postgres.
@@ -15,6 +15,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -43,6 +44,7 @@ class InPlace {
   void Cancel();  // ends Run; from any thread
   // Removes what an interrupted or abandoned restore left beside the data directory.
   absl::Status RemoveLeftovers();
+  bool resumes() const { return restore_->kept_bytes() > 0; }  // after Check
   // After Check: why pg_wal cannot stay on its own volume; "" if it can, or has no such volume.
   const std::string& why_wal_moves() const { return why_wal_moves_; }
   const std::string& warning() const { return warning_; }  // after Run: Restore::Warning
@@ -51,7 +53,9 @@ class InPlace {
   absl::Status Lock();
   absl::Status KeepSwapped() const;
   absl::StatusOr<std::vector<engine::postgres::Tablespace>> TablespacesInUse() const;
-  absl::Status PlaceTablespaces();
+  absl::Status PlaceWal();
+  absl::Status PlanCopy();
+  absl::Status StartOver();
   absl::Status CheckRoom() const;
 
   const Options options_;
@@ -64,6 +68,7 @@ class InPlace {
   std::string why_wal_moves_;
   std::string warning_;
   std::optional<FileLock> lock_;
+  std::unique_ptr<Restore> restore_;  // after Check
 };
 
 // Selects the archives of the cluster whose data are in `data_dir`: other clusters may use the same place.

@@ -112,11 +112,13 @@ struct Options {
   // An agent ran in this pod before, so clients may know this address as the primary's.
   bool known_address = false;
   // Replaces initdb at bootstrap: restores a data directory and returns the settings for its recovery. Empty:
-  // use initdb. `major`: the server's version.
+  // use initdb. `major`: the server's version. `dir` may hold what an interrupted call has left. It ends when
+  // `say` returns false.
   std::function<absl::StatusOr<std::string>(const std::string& dir, int major,
-                                            const std::function<void(std::string)>& say)>
+                                            const std::function<bool(std::string)>& say)>
       restore;
-  std::function<void()> restored;  // called once the restored data have opened; may be empty
+  std::function<void()> restored;                 // called once the restored data have opened; may be empty
+  std::function<void()> drop_unfinished_restore;  // called before a clone; may be empty
   // Copies the primary's unarchived WAL into cloned or rewound data before their first start; may be empty.
   std::function<absl::Status(Connection* leader, MonoTime deadline)> inherit_archive;
   std::shared_ptr<RefusedWrites> refused_writes;  // filled from the server's log; may be null
