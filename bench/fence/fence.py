@@ -31,6 +31,7 @@ from shimlib import *  # noqa: F403
 
 SEC = 10**9
 PORT = "7433"
+PG_BIN = os.environ.get("MAINSTAY_PG_BIN", "/usr/lib/postgresql/15/bin")
 
 
 def writer(slot, shared, socket_dir):
@@ -62,7 +63,7 @@ def quantiles(values):
 
 
 def set_up(args):
-    s = Shim(args.shim, mode=args.mode)
+    s = Shim(args.shim, mode=args.mode, bin_dir=PG_BIN)
     l = s.link()
     end, status, out, err = l.tool(INITDB, ["-D", s.data, "-N", "-A", "trust", "-U", "postgres", "--no-instructions"], 120)
     if status:
@@ -73,7 +74,7 @@ def set_up(args):
 
 
 def psql(s, sql):
-    return subprocess.run(["/usr/lib/postgresql/15/bin/psql", "-h", s.volume, "-p", PORT, "-U", "postgres", "-Atqc", sql],
+    return subprocess.run([f"{PG_BIN}/psql", "-h", s.volume, "-p", PORT, "-U", "postgres", "-Atqc", sql],
                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout.decode().strip()
 
 
