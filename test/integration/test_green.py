@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`mainstay status --check=all` fails while clients, the next start or a restore would, and passes again afterwards: docs/POSTGRES.md."""
 import os
+import pathlib
 import shutil
 import subprocess
 import threading
@@ -89,6 +90,43 @@ class Green(ClusterCase):
         self.primary.archive("restore", "--in-place", "--time", before, "--yes", timeout=300)
         primary = self.c.wait_ready(BOUND, self.c.members)
         self.assertEqual(primary.sql("SELECT count(*), current_setting('ssl') FROM orders"), [(1, "on")])
+
+
+class FormerSettings(ClusterCase):
+    CLUSTER = ArchivingCluster
+    OPTIONS = {"n": 1, "profile": "fast", "storage": "directory"}
+
+    def configure(self, m, **parameters):
+        self.c.overrides.update({f"postgresql/parameters/{name}": value for name, value in parameters.items()})
+        m.write_config()
+        m.ctl("reload", m.name)
+
+    def test_they_prevent_neither_a_backup_nor_its_restore(self):
+        m = self.c.primary()
+        m.sql("CREATE TABLE orders AS SELECT 1 AS id")
+        m.superuser("ALTER DATABASE template1 IS_TEMPLATE false")
+        m.superuser("DROP DATABASE template1")
+        if int(m.superuser("SHOW server_version_num")) >= 170000:
+            m.superuser("CREATE FUNCTION guard() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN "
+                        "IF current_setting('application_name') = 'mainstay backup' THEN RAISE 'unknown application'; END IF; END$$;"
+                        "CREATE EVENT TRIGGER guard ON login EXECUTE FUNCTION guard()")
+        libraries = m.superuser("SELECT setting FROM pg_config WHERE name = 'PKGLIBDIR'")
+        library = shutil.copy(os.path.join(libraries, "auth_delay.so"), self.c.folder("libraries"))
+        then = {"session_preload_libraries": "misspelt", "local_preload_libraries": "misspelt", "shared_preload_libraries": library}
+        self.configure(m, **then)
+        conf = pathlib.Path(m.data_dir, "mainstay.conf")
+        self.c.wait("the server has them", lambda: all(value in conf.read_text(encoding="utf-8") for value in then.values()), BOUND)
+        m.archive("backup", timeout=300)
+        self.configure(m, **dict.fromkeys(then))
+        self.c.wait("they are gone", lambda: library not in conf.read_text(encoding="utf-8"), BOUND)
+        self.c.wait_ready(BOUND)
+        before = self.c.restorable_now()
+        for library_is_gone in (False, True):
+            if library_is_gone:
+                os.remove(library)
+            m.sql("DELETE FROM orders")
+            m.archive("restore", "--in-place", "--time", before, "--yes", timeout=300)
+            self.assertEqual(self.c.wait_ready(BOUND).sql("SELECT count(*) FROM orders"), [(1,)])
 
 
 class SilentStorage(ClusterCase):

@@ -19,6 +19,7 @@
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/conf/conf.h"
 #include "lib/engine/postgres/datadir/slot_plan.h"
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/volumes.h"
@@ -33,6 +34,14 @@ namespace postgres = engine::postgres;
 constexpr Duration kSoon = std::chrono::minutes(1);
 
 MonoTime In(Duration wait) { return BootClock().Now() + wait; }
+
+// Before any replay, the server missed something that the backup's configuration names, such as a library or a
+// locale that the image no longer has.
+bool RefusedItsSettings(const absl::Status& replayed) {
+  return absl::StrContains(replayed.message(), "FATAL:  could not access file") ||
+         absl::StrContains(replayed.message(), "FATAL:  could not load library") ||
+         absl::StrContains(replayed.message(), "FATAL:  configuration file");
+}
 
 // The shim runs one program at a time, and the replay of a restore that was killed takes a moment to end.
 absl::Status RemoveWhenFree(shim::Client* shim, const std::string& dir) {
@@ -237,7 +246,16 @@ absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tel
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
   warning_ = restore.Warning();
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(postgres::LinkWal(dir, wal_folder_));
-  MAINSTAY_RETURN_IF_ERROR(Recover(plan_, restore, dir, &shim_, tell));
+  absl::Status replayed = Recover(plan_, restore, dir, &shim_, tell);
+  if (RefusedItsSettings(replayed)) {
+    // The member's present parameters apply afterwards anyway.
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string present,
+                              ReadFile(data_.In(postgres::kConfName), postgres::kMaxConfBytes));
+    MAINSTAY_RETURN_IF_ERROR(
+        AtomicWriteFile(absl::StrCat(dir, "/", postgres::kConfName), present, {.mode = 0600}));
+    replayed = Recover(plan_, restore, dir, &shim_, tell);
+  }
+  MAINSTAY_RETURN_IF_ERROR(replayed);
   MAINSTAY_RETURN_IF_ERROR(CopyHistories(restore.WalDir(), dir + "/pg_wal"));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> reset, KeepTlsFiles(data_.path(), dir));
   if (!reset.empty())

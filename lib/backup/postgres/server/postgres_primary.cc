@@ -1,6 +1,7 @@
 #include "lib/backup/postgres/server/postgres_primary.h"
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/backup/postgres/layout.h"
 #include "lib/backup/postgres/unarchived_wal.h"
@@ -34,6 +35,23 @@ constexpr char kSlots[] =
 constexpr char kReadFile[] =
     "SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file($1::text, $2::int8, $3::int8, true), 'hex')";
 
+// A library or a login trigger that is meant for applications may refuse the session. Mainstay's own roles are
+// exempt by ALTER ROLE; the superuser, who comes by the socket, must ask for it, in the words of its version.
+absl::Status LogIn(engine::postgres::Connection* session, const ServerLogin& login, MonoTime deadline) {
+  absl::Status status = session->Connect(ConnectTo(login, false), deadline);
+  const std::string state = engine::postgres::SqlState(status);
+  const bool refuses_all =
+      state == engine::postgres::kCannotConnectNow || state == engine::postgres::kTooManyConnections;
+  if (state.empty() || refuses_all || !absl::StartsWith(login.host, "/")) return status;
+  for (const int major : {engine::postgres::kNewestMajor, engine::postgres::kOldestMajor}) {
+    ConnectOptions options = ConnectTo(login, false);
+    for (auto& [key, value] : options)
+      if (key == "options") value += engine::postgres::SuperuserOptions(major);
+    if (session->Connect(options, deadline).ok()) return absl::OkStatus();
+  }
+  return status;
+}
+
 }  // namespace
 
 ConnectOptions ConnectTo(const ServerLogin& login, bool replication) {
@@ -61,7 +79,7 @@ absl::StatusOr<Rows> PostgresPrimary::Sql(const char* sql, const std::vector<std
   // A session that the server has closed fails only when used; then retry once on a new one.
   for (int attempt = 0;; ++attempt) {
     const bool fresh = !session_.open();
-    if (fresh) MAINSTAY_RETURN_IF_ERROR(session_.Connect(ConnectTo(login_, false), deadline));
+    if (fresh) MAINSTAY_RETURN_IF_ERROR(LogIn(&session_, login_, deadline));
     absl::StatusOr<Rows> rows = session_.Query(sql, parameters, deadline);
     if (absl::IsDeadlineExceeded(rows.status()))
       session_.Close();  // or the next query would get this one's result

@@ -11,6 +11,7 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf/standby_minimums.h"
 #include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/sql/traits.h"
 
 namespace mainstay::backup {
 namespace {
@@ -23,8 +24,18 @@ constexpr size_t kMaxConf = 4 << 20;
 // hot_standby off, max_connections may be lower than on the server that wrote the WAL.
 constexpr char kRecoverySettings[] =
     "hot_standby = off\nshared_buffers = '64MB'\nhuge_pages = off\nlogging_collector = off\n"
-    "log_destination = 'stderr'\nlc_messages = 'C'\nlog_min_messages = log\n";
+    "log_destination = 'stderr'\nlc_messages = 'C'\nlog_min_messages = log\nlog_error_verbosity = default\n";
 constexpr absl::string_view kReplays = "restored log file";
+
+// After the replay the server opens a session, which settings meant for applications must not end.
+std::string SessionSettings(int major) {
+  std::string out =
+      "session_preload_libraries = ''\nlocal_preload_libraries = ''\nclient_encoding = 'SQL_ASCII'\n"
+      "statement_timeout = 0\n";
+  if (engine::postgres::HasIdleSessionTimeout(major)) out += "idle_session_timeout = 0\n";
+  if (engine::postgres::HasTransactionTimeout(major)) out += "transaction_timeout = 0\n";
+  return out;
+}
 
 }  // namespace
 
@@ -74,7 +85,8 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
   const std::string before = kept.value_or("");
   // Prepared transactions need the limits that the original server had.
   MAINSTAY_ASSIGN_OR_RETURN(const engine::postgres::ControlData control, ControlDataOf(dir, shim));
-  const std::string settings = engine::postgres::AtLeast(restore.Settings(), control.minimums);
+  const std::string settings = engine::postgres::AtLeast(restore.Settings(), control.minimums) +
+                               SessionSettings(plan.backup.server_version / 10000);
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(
       conf, absl::StrCat(before, settings, kRecoverySettings, kCopySettings), {.mode = 0600}));
   MAINSTAY_RETURN_IF_ERROR(engine::postgres::Touch(dir + "/recovery.signal"));
@@ -86,14 +98,16 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
   };
   shim::ToolRequest request;
   request.tool = shim::Tool::kRecover;
-  request.args = {"--single", "-D", dir, "template1"};
+  request.args = {"--single", "-D", dir, "template0"};  // people drop template1 to change its locale
   MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult done,
                             shim->RunTool(request, hear, BootClock().Now() + kReplayPatience));
+  absl::Status status;
   if (!done.ok()) {
-    return absl::InternalError(
+    status = absl::InternalError(
         absl::StrCat("WAL replay failed: ", done.Describe(), ": ", LastLogError(done.err)));
   }
-  return AtomicWriteFile(conf, before, {.mode = 0600});
+  status.Update(AtomicWriteFile(conf, before, {.mode = 0600}));
+  return status;
 }
 
 }  // namespace mainstay::backup
