@@ -43,9 +43,9 @@ class Progress {
   std::condition_variable changed_;
   std::string what_;
   MonoTime since_;
-  // For SetByteProgress: the speed is measured since `first_at_`, when `first_bytes_` of `of_` were done.
   uint64_t last_bytes_ = 0;
-  MonoTime moved_at_;
+  MonoTime moved_at_;  // when `last_bytes_` changed
+  // For SetByteProgress: the speed is measured since `first_at_`, when `first_bytes_` of `of_` were done.
   MonoTime first_at_, line_at_ = BootClock().Now();
   uint64_t first_bytes_ = 0, of_ = 0;
   bool shown_ = false;

@@ -121,6 +121,7 @@ ReadAhead::ReadAhead(store::ObjectStore* store, size_t count, Names name_of, Opt
       pipeline_("download", kDownloads) {}
 
 ReadAhead::~ReadAhead() {
+  if (pipeline_.empty()) return;  // the connections can serve the next reader
   for (Download& lane : lanes_) lane.Drop();
 }
 

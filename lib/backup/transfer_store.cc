@@ -42,13 +42,13 @@ class ConnectingStore : public store::ObjectStore {
   std::string Describe() const override { return own_->Describe(); }
 
   absl::StatusOr<std::shared_ptr<store::ObjectStore>> Connect() override {
-    absl::StatusOr<std::unique_ptr<store::ObjectStore>> opened = open_();
+    if (std::shared_ptr<store::ObjectStore> idle = TakeIdle()) return idle;
+    absl::StatusOr<std::unique_ptr<store::ObjectStore>> opened = WithConnections(open_);  // for interrupted()
     // Callers would take NotFound for a missing object.
     if (!opened.ok()) return absl::FailedPreconditionError(opened.status().message());
     std::shared_ptr<store::ObjectStore> connection = *std::move(opened);
     const std::lock_guard lock(mutex_);
     if (interrupted_) return absl::CancelledError("interrupted");
-    std::erase_if(others_, [](const auto& other) { return other.expired(); });
     others_.push_back(connection);
     return connection;
   }
@@ -56,16 +56,24 @@ class ConnectingStore : public store::ObjectStore {
     const std::lock_guard lock(mutex_);
     interrupted_ = true;
     own_->Interrupt();
-    for (const auto& other : others_)
-      if (const auto connection = other.lock()) connection->Interrupt();
+    for (const auto& other : others_) other->Interrupt();
   }
   bool interrupted() const override { return interrupted_; }
 
  private:
+  // One that its user has let go: a new one costs a handshake, and maybe a login.
+  std::shared_ptr<store::ObjectStore> TakeIdle() {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(others_, [](const auto& other) { return other->interrupted(); });
+    for (const auto& other : others_)
+      if (other.use_count() == 1) return other;
+    return nullptr;
+  }
+
   const std::unique_ptr<store::ObjectStore> own_;
   const StoreOpener open_;
   std::mutex mutex_;
-  std::vector<std::weak_ptr<store::ObjectStore>> others_;
+  std::vector<std::shared_ptr<store::ObjectStore>> others_;
   std::atomic<bool> interrupted_ = false;
 };
 

@@ -162,6 +162,18 @@ TEST_F(TransfersTest, SeveralRequestsAreInFlightAndTheOrderIsKept) {
   EXPECT_TRUE(read_ == text_);
 }
 
+TEST_F(TransfersTest, TheNextReaderGetsTheSameConnectionsUnlessTheyWereInterrupted) {
+  ASSERT_EQ(Write(text_), absl::OkStatus());
+  ASSERT_EQ(Read(), absl::OkStatus());
+  refusal_ = absl::UnavailableError("no further login");
+  EXPECT_EQ(Read(), absl::OkStatus());
+  storage_.errors["part-2"] = absl::PermissionDeniedError("for once");
+  EXPECT_TRUE(absl::IsPermissionDenied(Read()));
+  storage_.errors.clear();
+  refusal_ = absl::OkStatus();
+  EXPECT_EQ(Read(), absl::OkStatus());
+}
+
 TEST_F(TransfersTest, PartsAreTheBytesThatOneThreadWrites) {
   ASSERT_EQ(Write(text_), absl::OkStatus());
   std::string joined;
