@@ -160,6 +160,8 @@ bool ParseCluster(const std::vector<std::string>& w, Scenario* s, std::string* p
       p.fast = 0;
     else if (w[i] == "no-node-probes")
       p.dead_node_ms = 0;
+    else if (w[i] == "from-backup")
+      p.restore_ms = 8000;
     else if (w[i] == "async")
       p.durability = 0;
     else if (w[i] == "guarded")

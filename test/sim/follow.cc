@@ -38,7 +38,8 @@ void World::PutRestoredData(int m) {
 
 void World::DoBootstrap(int m) {
   Node& n = nodes_[m];
-  if (n.engine.stage++ == 0) return EngineNext(m, eng_.Delay(plan_.start_ms * 4 * kMs));
+  if (n.engine.stage++ == 0)
+    return EngineNext(m, eng_.Delay(plan_.start_ms * 4 * kMs) + plan_.restore_ms * kMs);
   if (n.db.exists) return EngineFail(m, "the data directory is not empty");
   NewData(m, next_nonce_++, {logs_.New({}), 100});
   n.db.unopened = true;

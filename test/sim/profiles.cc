@@ -329,6 +329,7 @@ Plan MakePlan(uint64_t seed, const std::string& name) {
   Rng ends(seed, 78);
   if (ends.Chance(f.gone_pm)) p.gone = 1 + static_cast<int64_t>(ends.Below(3));
   if (seed % 4 == 0) p.dead_node_ms = 0;
+  if (seed % 17 == 16) p.restore_ms = 8000;  // the cluster begins with a restore, long enough to meet faults
   std::vector<Weight> weights;
   int total = 0;
   for (const Weight& w : f.weights) {
