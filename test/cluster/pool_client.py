@@ -11,6 +11,8 @@ import threading
 import time
 from collections.abc import Callable
 
+# Those of docs/POSTGRES.md. tcp_user_timeout alone does not end the wait for an answer whose request the dead node had acknowledged.
+TIME_LIMITS = {"connect_timeout": 2, "tcp_user_timeout": 3000, "keepalives_idle": 1, "keepalives_interval": 1}
 INSERT = ("INSERT INTO {} (id, source, timeline) VALUES ({}, 'pool', "
           "(SELECT ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))::bit(32)::int)) "
           "RETURNING timeline, host(inet_server_addr())")
@@ -38,7 +40,7 @@ def sqlalchemy(table: str, host: str, user: str, password: str, database: str) -
     import sqlalchemy as sa
 
     url = sa.URL.create("postgresql+psycopg", user, password, host, 5432, database)
-    engine = sa.create_engine(url, connect_args={"connect_timeout": 2, "tcp_user_timeout": 3000})
+    engine = sa.create_engine(url, connect_args=TIME_LIMITS)
 
     def write(ident: int) -> tuple:
         with engine.begin() as connection:
@@ -49,8 +51,8 @@ def sqlalchemy(table: str, host: str, user: str, password: str, database: str) -
 def psycopg_pool(table: str, host: str, user: str, password: str, database: str) -> Callable[[int], tuple]:
     import psycopg_pool as pools
 
-    words = f"host={host} user={user} password={password} dbname={database} connect_timeout=2 tcp_user_timeout=3000"
-    pool = pools.ConnectionPool(words, open=True)
+    words = f"host={host} user={user} password={password} dbname={database}"
+    pool = pools.ConnectionPool(words, kwargs=TIME_LIMITS, open=True)
 
     def write(ident: int) -> tuple:
         with pool.connection() as connection:
