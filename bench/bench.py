@@ -302,7 +302,8 @@ def fence_table(fence):
 
 def tables(data, rows):
     m = data["machine"]
-    text = [BEGIN, "", f"Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))} with Mainstay {m['mainstay']} and "
+    text = [BEGIN, "", f"Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))}{marks.steal()} "
+            f"with Mainstay {m['mainstay']} and "
             f"PostgreSQL {m['postgresql'].split()[2]}, on {m['cpus']} cores ({m['cpu']}) with {m['memory_gib']} GiB, {m['os']} and kernel {m['kernel']}.", ""]
     outage = {**(data.get("outage") or {}), **(data.get("single") or {})}
     if outage:

@@ -1,13 +1,34 @@
 """A measurement's place in the docs: the text between two marks, written anew each time, and its figures as JSON."""
 import json
+import os
 import sys
 
 BUSY = 3  # load average from which a measurement was not alone
+STOLEN = 3  # percent of the CPU time from which a virtual machine was not alone on its host
+AWAKE = "MAINSTAY_AWAKE_CORES"  # set by awake.py, whose loops count in the load average
+
+
+def cpu_ticks() -> "tuple[int, int]":
+    """Those that the host withheld, and all."""
+    with open("/proc/stat", encoding="ascii") as f:
+        ticks = [int(word) for word in f.readline().split()[1:9]]
+    return ticks[7], sum(ticks)
+
+
+AT_START = cpu_ticks()
+
+
+def steal() -> str:
+    """What a reader must know of the other work on the host, since this program began. The load average does not show it."""
+    stolen, total = (now - then for now, then in zip(cpu_ticks(), AT_START))
+    percent = round(100 * stolen / max(total, 1))
+    notes = [note for note, holds in (("cores awake", AWAKE in os.environ), (f"{percent} % steal", percent >= STOLEN)) if holds]
+    return f" ({', '.join(notes)})" if notes else ""
 
 
 def beside(load: float) -> str:
     """What a reader must know of the other work on the machine."""
-    return " on a busy machine" if load > BUSY else ""
+    return (" on a busy machine" if load - int(os.environ.get(AWAKE, 0)) > BUSY else "") + steal()
 
 
 def keep(path, data):

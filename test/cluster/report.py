@@ -104,7 +104,13 @@ def write_docs(results, o):
     with open(JSON_FILE, encoding="utf-8") as f:
         runs = json.load(f)
     kept = [{k: v for k, v in r.items() if k not in ("problems", "notes", "evidence") and v not in (None, "")} for r in results]
-    runs[o.engine] = {"title": ENGINES[o.engine].title, "lock": o.lock, "profile": o.profile, "measured": time.strftime("%F"),
-                      "ten_million_additions_s": round(yardstick(), 1), "results": kept}
+    setup, today = {"title": ENGINES[o.engine].title, "lock": o.lock, "profile": o.profile}, time.strftime("%F")
+    if o.only:
+        run = runs.get(o.engine, {})
+        if any(run.get(key) != value for key, value in setup.items()) or not run["measured"].startswith(today):
+            sys.exit("--write-docs with --only replaces rows of a full run of today, with the same version, lock and profile; there is none")
+        run["results"] = list({r["case"]: r for r in [*run["results"], *kept]}.values())
+    else:
+        runs[o.engine] = {**setup, "measured": today + marks.steal(), "ten_million_additions_s": round(yardstick(), 1), "results": kept}
     marks.keep(JSON_FILE, runs)
     marks.put(TEXT_FILE, BEGIN, END, table(runs))

@@ -210,14 +210,14 @@ def parse(argv):
     p.add_argument("--profile", choices=("default", "fast"), default="default", help="election.profile of the release")
     p.add_argument("--keep", action="store_true", help="leave the bed up")
     p.add_argument("--json", metavar="FILE", help="write the results there, too")
-    p.add_argument("--write-docs", action="store_true", help="put the figures into docs/pods.json and docs/RELIABILITY.md")
+    p.add_argument("--write-docs", action="store_true", help="put the figures into docs/pods.json and docs/RELIABILITY.md; with --only, into those rows of today's run")
     o = p.parse_args(argv)
     known = {c.name: c for c in cases_of(ENGINES[o.engine])}
     wrong = [n for n in (o.only or "").split(",") if n and n not in known]
     if wrong:
         p.error(f"--only: no case '{wrong[0]}'; there are {', '.join(known)}")
-    if o.write_docs and (o.only or o.quick):
-        p.error("--write-docs: the page has all cases; not with --only or --quick")
+    if o.write_docs and o.quick:
+        p.error("--write-docs: the page has the full waits; not with --quick")
     if o.version:
         ENGINES[o.engine].of_version(o.version)
     o.cases = [known[n] for n in o.only.split(",") if n] if o.only else [c for c in known.values() if c.quick or not o.quick]
