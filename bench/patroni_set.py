@@ -128,6 +128,7 @@ class PatroniSet:
         self.name, self.timing, self.program = "demo", timing, program
         self.user = procs.database_user()
         self.scratch = procs.Scratch(self.user, prefix="mainstay-peer-")
+        self.state_home = self.scratch.path
         self.ports, self.ids = PortBook(), iter(range(1, 1 << 40))
         self.attempted: "set[int]" = set()
         self.etcd_port = self.ports.take()

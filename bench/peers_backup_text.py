@@ -30,6 +30,8 @@ def judge(data: dict) -> "list[tuple[str, float, float]]":
 
 
 def cell(value: dict, form: str) -> str:
+    if value["min"] == value["max"]:
+        return f"{value['median']:{form}}"
     return f"{value['median']:{form}} ({value['min']:{form}}-{value['max']:{form}})"
 
 

@@ -34,12 +34,26 @@ BEGIN, END = "<!-- transfers: begin (written by ./dev bench --transfers --write-
 DELAYS_MS = (0, 50)
 WORK = ("backup", "verify", "restore")
 FAR_GOAL, PEER_GOAL = 0.8, 1.25
+LARGE_GB = 10
 
 
 def timed(work: str, argv: "list[str]", log: str) -> "dict[str, float]":
     begun = time.monotonic()
     _, peak = run(argv, log, 3600, procs.peak_kib)
     return {f"{work}_s": time.monotonic() - begun, f"{work}_mib": peak}
+
+
+def disk_alone(folder: str, size: float) -> float:
+    """Seconds to write and sync so many bytes."""
+    block = os.urandom(4 << 20)
+    os.sync()
+    with tempfile.TemporaryFile(dir=folder) as f:
+        begun = time.monotonic()
+        for _ in range(round(size / len(block))):
+            f.write(block)
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # starts the writeback
+        os.fsync(f.fileno())
+        return time.monotonic() - begun
 
 
 def one_run(tool: Tool, server: Server, delay_ms: int, o: argparse.Namespace) -> "dict[str, float]":
@@ -68,19 +82,21 @@ def one_run(tool: Tool, server: Server, delay_ms: int, o: argparse.Namespace) ->
 
 def one_size(size: float, cores: int, o: argparse.Namespace) -> dict:
     runs: "dict[tuple[str, int], list[dict]]" = {}
+    count = o.runs or (3 if size < LARGE_GB else 1)
     with Server(o.build) as server:
         out(f"filling the database: {size:g} GB")
         server.fill(size)
         programs = shutil.copytree(o.tools, os.path.join(server.scratch.path, "tools"), symlinks=True)  # where the database's user can read them
         tools = {"ours": Mainstay(programs, server), "peer": PgBackRest(programs, server, cores)}
-        for number in range(o.runs):
-            out(f"run {number + 1} of {o.runs} (load average {os.getloadavg()[0]:.1f})")
+        for number in range(count):
+            out(f"run {number + 1} of {count} (load average {os.getloadavg()[0]:.1f})")
             for delay in DELAYS_MS:
                 for who, tool in tools.items():
                     r = one_run(tool, server, delay, o)
                     runs.setdefault((who, delay), []).append(r)
                     out(f"  {tool.name:16} {delay:2} ms  " + "  ".join(f"{k} {v:.3g}" for k, v in r.items()))
-        return {"gigabytes": round(server.gigabytes, 2), "peer_name": tools["peer"].name,
+        return {"gigabytes": round(server.gigabytes, 2), "peer_name": tools["peer"].name, "runs": count,
+                "disk_s": round(disk_alone(server.scratch.path, server.gigabytes * 1e9 + (o.segments << 24)), 2),
                 **{who: [summary(runs[who, delay]) for delay in DELAYS_MS] for who in tools}}
 
 
@@ -99,10 +115,12 @@ def table(data: dict) -> str:
     def row(title: str, cells: "list[str]") -> str:
         return f"| {title} | {' | '.join(cells)} |"
     text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}, on {data['cores']} cores, "
-            f"with {data['segments']} segments of WAL after the backup. "
-            f"Each figure is the median of {data['runs']} runs.", "", row("", [f"{s['gigabytes']:.1f} GB" for s in sizes]), "|---" * (len(sizes) + 1) + "|"]
+            f"with {data['segments']} segments of WAL after the backup.", "",
+            row("", [f"{s['gigabytes']:.1f} GB, " + ("one run" if s["runs"] == 1 else f"median of {s['runs']} runs") for s in sizes]),
+            "|---" * (len(sizes) + 1) + "|"]
     for who, name, work in [*(("ours", "mainstay", work) for work in WORK), *(("peer", sizes[0]["peer_name"], work) for work in ("backup", "restore"))]:
         text += [row(f"{name}: {work} with {delay} ms, s", [cell(s[who][i][f"{work}_s"], ".1f") for s in sizes]) for i, delay in enumerate(DELAYS_MS)]
+    text.append(row("only writing as many bytes as a restore, once, s", [f"{s['disk_s']:.1f}" for s in sizes]))
     text += [row(f"mainstay: {work}, highest RSS, MiB", [f"{max(r[f'{work}_mib']['max'] for r in s['ours']):.0f}" for s in sizes]) for work in WORK]
     for goals in zip(*map(judge, sizes)):
         text.append(row(f"speed of {goals[0][0]} (goal: {goals[0][2]:g})", [f"{found:.2f}{'' if found >= goal else ', missed'}" for _, found, goal in goals]))
@@ -113,7 +131,7 @@ def parse(argv: "list[str]") -> argparse.Namespace:
     p = argparse.ArgumentParser(prog="./dev bench --transfers", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--size", type=float, nargs="+", default=[1, 10], metavar="GB",
                    help="of the database; each is a column (default 1 10; it takes three times that of disk space)")
-    p.add_argument("--runs", type=int, default=3, help="of each tool and delay (default 3)")
+    p.add_argument("--runs", type=int, help=f"of each tool and delay (default 3, and 1 from {LARGE_GB} GB on)")
     p.add_argument("--segments", type=int, default=10, help="of WAL after the backup (default 10)")
     p.add_argument("--tools", default=os.path.join(ROOT, "build", "peers"), metavar="DIR", help="where the other tools are kept")
     p.add_argument("--storage", metavar="DIR", help="where the storage's data lie (default: the system's folder for temporary files)")
@@ -135,7 +153,7 @@ def main(argv: "list[str]") -> int:
     cores, load = len(os.sched_getaffinity(0)), os.getloadavg()[0]
     sizes = [one_size(size, cores, o) for size in o.size]
     data = {"server": default_servers.postgresql(),
-            "measured": datetime.date.today().isoformat(), "load": round(load, 1), "cores": cores, "runs": o.runs, "segments": o.segments,
+            "measured": datetime.date.today().isoformat(), "load": round(load, 1), "cores": cores, "segments": o.segments,
             "delays_ms": DELAYS_MS, "sizes": sizes}
     out(table(data))
     if o.write_docs:
