@@ -37,7 +37,8 @@ def main(command: "list[str]") -> int:
             loop = start(["setpriv", "--pdeathsig", "KILL", "sh", "-c", "while :; do :; done"])
             os.sched_setaffinity(loop.pid, {core})
             (group / "cgroup.procs").write_text(str(loop.pid))
-        return start(command).wait()
+        code = start(command).wait()
+    return code
 
 
 if __name__ == "__main__":

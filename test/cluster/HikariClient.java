@@ -6,7 +6,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 
-/** HikariCP at its defaults, told what pool_client.py is told and telling what that tells: FIRST TABLE HOST USER PASSWORD DATABASE. */
+/** HikariCP at its defaults but for time limits, told what pool_client.py is told and telling what that tells: FIRST TABLE HOST USER PASSWORD DATABASE. */
 public class HikariClient {
   /** The clock of the other clients: nanoseconds since the machine started. */
   static long offset;
@@ -22,6 +22,7 @@ public class HikariClient {
     config.setJdbcUrl("jdbc:postgresql://" + args[2] + ":5432/" + args[5] + "?connectTimeout=2&socketTimeout=3");
     config.setUsername(args[3]);
     config.setPassword(args[4]);
+    config.setValidationTimeout(250);  // it tests its nine idle connections in turn, by default for 5 s each
     HikariDataSource pool = new HikariDataSource(config);
     Thread end = new Thread(() -> {
       try {
