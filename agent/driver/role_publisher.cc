@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "agent/driver/role_event.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/base/strings.h"
@@ -44,33 +45,6 @@ std::vector<std::string> Without(const std::string& self, const std::vector<elec
   return out;
 }
 
-RoleEvent EventOf(const std::string& self, const RoleUpdate& news) {
-  RoleEvent event;
-  switch (news.role) {
-    case election::Role::kPrimary:
-      event.reason = "BecamePrimary";
-      event.note = self + " is the primary now";
-      break;
-    case election::Role::kReplica:
-      event.reason = "BecameReplica";
-      event.note = self + " is a replica now";
-      break;
-    case election::Role::kFenced:
-      event.reason = "Fenced";
-      event.note = self + " is fenced: its database is kept stopped";
-      event.warning = true;
-      break;
-    case election::Role::kUnknown:
-      event.reason = "RoleUnknown";
-      event.note = self + " has no role";
-      event.warning = true;
-      break;
-  }
-  event.note += " (epoch " + std::to_string(news.epoch) + "). " + news.why;
-  if (event.note.size() > 1000) event.note.resize(1000);
-  return event;
-}
-
 }  // namespace
 
 struct LabelPublisher::Shared {
@@ -94,7 +68,10 @@ struct LabelPublisher::Shared {
   MonoTime undo_at = MonoTime::Never();  // when to reset `label` to `rest`
   std::deque<Pending> events;
   MonoTime next_check = MonoTime::Never();
-  MonoTime relabel = MonoTime::Never();
+  MonoTime next_full_check = MonoTime::Never();
+  std::vector<std::string> wrong;  // pods that the last recheck found with a wrong label
+  MonoTime repair_at = MonoTime::Never();
+  uint64_t updates = 0;                    // calls of Opening and Publish
   bool pin = false, unpin = false;         // due now
   bool pinned = false;                     // an own pin may be in force
   MonoTime unpin_at = MonoTime::Never();   // the end of an own pin
@@ -124,19 +101,51 @@ struct LabelPublisher::Shared {
       unpin = options.pins_service;
       *at = MonoTime::Never();
     }
-    if (role != election::Role::kPrimary) return;
-    if (now >= next_check) {
-      off = others;
-      next_check = MonoTime::Never();
+    if (now < repair_at) return;
+    repair_at = MonoTime::Never();
+    off = Without(options.self, wrong);
+    said = said && off.size() == wrong.size();
+  }
+
+  void RestartChecks(MonoTime now) {
+    ++updates;
+    repair_at = MonoTime::Never();
+    next_check = next_full_check = now + options.recheck_after;
+  }
+
+  void Recheck(std::unique_lock<std::mutex>& lock, MonoTime now) {
+    const bool primary = role == election::Role::kPrimary;
+    next_check = now + (primary ? options.recheck_after : options.recheck_all);
+    if (!said || !label || label != rest || repair_at != MonoTime::Never()) return;
+    const bool full = primary && now >= next_full_check;
+    std::vector<std::string> pods = full ? others : std::vector<std::string>();
+    pods.insert(pods.begin(), options.self);
+    wrong.clear();
+    for (const uint64_t before = updates; const std::string& pod : pods) {
+      lock.unlock();
+      const absl::StatusOr<std::string> found = api->GetRole(pod, Deadline());
+      lock.lock();
+      if (updates != before) return;
+      if (absl::IsNotFound(found.status())) continue;
+      if (!found.ok()) {
+        Log(LogLevel::kWarn, "kubernetes", "a pod's role label could not be checked",
+            {{"error", found.status()}});
+        return;
+      }
+      if ((*found == kPrimary) == (primary && pod == options.self)) continue;
+      wrong.push_back(pod);
+      repair_at = BootClock().Now() + options.repair_after;
+      problem = "the pod " + pod + (*found == kPrimary ? " wrongly has" : " has lost") + " the label primary";
+      Log(LogLevel::kWarn, "kubernetes", "a pod's role label is wrong", {{"pod", pod}, {"label", *found}});
     }
-    if (now >= relabel) {
-      said = false;
-      unpin = options.pins_service;
-      relabel = now + options.relabel;
-    }
+    if (!full) return;
+    next_full_check = now + options.recheck_all;
+    unpin = options.pins_service;
   }
 
   absl::Status RemoveRoleLabel(std::unique_lock<std::mutex>& lock, const std::string& pod) {
+    // This member may have been deposed during the call before, and `pod` be its successor.
+    if (std::ranges::find(off, pod) == off.end()) return absl::OkStatus();
     lock.unlock();
     const absl::Status status = api->RemoveRoleLabel(pod, kPrimary, Deadline());
     lock.lock();
@@ -216,7 +225,7 @@ struct LabelPublisher::Shared {
       if (i == 0) worst.Update(SetOwnLabel(lock));
     }
     worst.Update(UnpinService(lock));
-    problem = std::string(worst.message());
+    if (repair_at == MonoTime::Never()) problem = std::string(worst.message());
     if (std::exchange(touch, false)) {
       lock.unlock();
       const absl::Status status = api->Touch(options.self, Deadline());
@@ -250,10 +259,12 @@ struct LabelPublisher::Shared {
       const MonoTime now = BootClock().Now();
       unpin = unpin || (stopping && pinned);
       Periodic(now);
+      if (now >= next_check && !stopping) Recheck(lock, now);
       if (Idle()) {
         const MonoTime next =
-            std::min({undo_at, next_check, relabel, unpin_at, pin_check, now + std::chrono::minutes(1)});
-        wake.wait_for(lock, next - now, [this] { return stopping || !Idle(); });
+            std::min({undo_at, next_check, repair_at, unpin_at, pin_check, now + std::chrono::minutes(1)});
+        wake.wait_for(lock, next - now,
+                      [this, seen = updates] { return stopping || !Idle() || updates != seen; });
         continue;
       }
       const absl::Status status = Round(lock);
@@ -290,6 +301,7 @@ void LabelPublisher::Opening(const std::vector<election::Name>& others, bool rel
   s.label = election::Role::kPrimary;
   s.said = false;
   s.own_first = released;
+  s.RestartChecks(BootClock().Now());
   s.pin = s.options.pins_service;
   s.undo_at = BootClock().Now() + s.options.undo;
   s.wake.notify_all();
@@ -317,13 +329,9 @@ void LabelPublisher::Publish(const RoleUpdate& news) {
   s.others = Without(s.options.self, news.others);
   s.off.clear();  // left from an opening that failed
   s.problem.clear();
-  s.next_check = s.relabel = MonoTime::Never();
+  s.RestartChecks(now);
   s.pin_check = now + s.options.recheck_after;
-  if (news.role == election::Role::kPrimary) {
-    s.off = s.others;
-    s.next_check = now + s.options.recheck_after;
-    s.relabel = now + s.options.relabel;
-  }
+  if (news.role == election::Role::kPrimary) s.off = s.others;
   if (!same && s.options.events) {
     if (s.events.size() >= kMaxEvents) s.events.pop_front();
     s.events.push_back({EventOf(s.options.self, news), 0});

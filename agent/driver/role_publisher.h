@@ -11,9 +11,11 @@
 // Service is first pinned to this pod, which is one change, and selects the label again once that is right.
 // Every member that publishes a role later undoes a pin that was left behind.
 // The database accepts no write until it is open, and early sessions survive the promotion. If the opening
-// fails, the label is reverted. A later recheck of the other pods corrects delayed label writes, and the own
-// label is rewritten periodically in case it was edited by hand. Nothing waits for this class: a promotion
-// must not depend on the API server.
+// fails, the label is reverted. Nothing waits for this class: a promotion must not depend on the API server.
+//
+// Rechecks find a label `primary` that a late request or a person has set or removed. They only read, because
+// a write from a node that is cut off may arrive when it has a successor. The repair waits a moment, in which a
+// primary that was cut off or frozen learns that it was replaced.
 //
 // Bounds: each API call 2 s; a failed one is retried forever, after 0.2 s to 5 s; at most 16 Events are
 // queued, each tried three times.
@@ -44,8 +46,9 @@ class LabelPublisher : public RolePublisher, public Part {
     Duration retry_most = std::chrono::seconds(5);
     Duration undo = std::chrono::seconds(15);  // revert an Opening that no Publish follows
     Duration leave = std::chrono::seconds(3);  // time for the next primary to remove our `primary` label
-    Duration recheck_after = std::chrono::seconds(10);      // recheck the others' labels after a promotion
-    Duration relabel = std::chrono::minutes(10);            // rewrite the own label while primary
+    Duration recheck_after = std::chrono::seconds(10);  // the first recheck; the primary's of its own label
+    Duration recheck_all = std::chrono::minutes(1);     // all other rechecks
+    Duration repair_after = std::chrono::seconds(3);
     Duration pin_timeout = std::chrono::milliseconds(500);  // the labels wait for the pin no longer
     Duration pin_lead = std::chrono::milliseconds(200);  // for the pin to reach kube-proxy before the labels
     Duration pin_hold = std::chrono::seconds(1);         // for the labels to reach the endpoints' controller

@@ -35,10 +35,23 @@ kube::Resource KubePodApi::Service() const {
   return {"", "v1", options_.ns, "services", options_.service, ""};
 }
 
+absl::StatusOr<std::string> KubePodApi::GetRole(const std::string& pod, MonoTime deadline) {
+  const kube::Result result = client_->Get(Pod(pod), {.deadline = deadline});
+  if (IsGone(result)) return absl::NotFoundError(result.error.message);
+  if (!result.ok()) return ToStatus(result);
+  if (pod == options_.pod && !labelled_uid_.empty() && kube::MetaText(*result.object, "uid") != labelled_uid_)
+    return absl::NotFoundError(absl::StrCat("the pod ", pod, " was replaced"));
+  return kube::TextAt(*result.object, "metadata", "labels", options_.role_label);
+}
+
 absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role, MonoTime deadline) {
   const Json value = role.empty() ? Json(nullptr) : Json(role);
   const Json patch = {{"metadata", {{"labels", {{options_.role_label, value}}}}}};
-  return OfPod(client_->Patch(Pod(pod), kube::PatchType::kMerge, patch, {.deadline = deadline}));
+  const kube::Result result =
+      client_->Patch(Pod(pod), kube::PatchType::kMerge, patch, {.deadline = deadline});
+  if (result.ok() && pod == options_.pod && labelled_uid_.empty())
+    labelled_uid_ = kube::MetaText(*result.object, "uid");
+  return OfPod(result);
 }
 
 absl::Status KubePodApi::RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) {

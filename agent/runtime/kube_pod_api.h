@@ -29,6 +29,7 @@ class KubePodApi : public PodApi {
   };
   KubePodApi(kube::Client* client, Options options) : client_(client), options_(std::move(options)) {}
 
+  absl::StatusOr<std::string> GetRole(const std::string& pod, MonoTime deadline) override;
   absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) override;
   absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) override;
   absl::Status PinService(MonoTime deadline) override;
@@ -45,6 +46,7 @@ class KubePodApi : public PodApi {
 
   kube::Client* const client_;
   const Options options_;
+  std::string labelled_uid_;  // of the own pod when it got its first label; Options::uid may be any text
 };
 
 }  // namespace mainstay::agent

@@ -23,6 +23,8 @@ struct RoleEvent {
 class PodApi {
  public:
   virtual ~PodApi() = default;
+  // The role label's value, or "". NotFound: the pod is gone, or another pod has the own one's name by now.
+  virtual absl::StatusOr<std::string> GetRole(const std::string& pod, MonoTime deadline) = 0;
   // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone.
   virtual absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
   // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.

@@ -32,7 +32,15 @@ struct World {
   std::string pinned;     // the pod that the Service selects by name
   bool forbid_once_pinned = false;
   Duration grace{};
+  int reads = 0;
+  bool hangs = false;  // removals get no answer
 
+  template <typename Change>
+  void Do(Change change) {
+    std::lock_guard<std::mutex> lock(mutex);
+    change();
+    changed.notify_all();
+  }
   template <typename Condition>
   bool Wait(Condition condition) {
     std::unique_lock<std::mutex> lock(mutex);
@@ -43,6 +51,13 @@ struct World {
 class FakePods : public PodApi {
  public:
   explicit FakePods(std::shared_ptr<World> world) : world_(std::move(world)) {}
+  absl::StatusOr<std::string> GetRole(const std::string& pod, MonoTime) override {
+    std::lock_guard<std::mutex> lock(world_->mutex);
+    ++world_->reads;
+    world_->changed.notify_all();
+    if (world_->down) return Refusal();
+    return world_->labels[pod];
+  }
   absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime) override {
     std::lock_guard<std::mutex> lock(world_->mutex);
     if (!Called(pod, role.empty() ? "-" : "=" + role)) return absl::UnavailableError("HTTP 403");
@@ -50,8 +65,9 @@ class FakePods : public PodApi {
     return absl::OkStatus();
   }
   absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime) override {
-    std::lock_guard<std::mutex> lock(world_->mutex);
+    std::unique_lock<std::mutex> lock(world_->mutex);
     if (!Called(pod, "-?" + role)) return absl::UnavailableError("HTTP 403");
+    world_->changed.wait_for(lock, 10s, [this] { return !world_->hangs; });
     if (world_->labels[pod] == role) world_->labels[pod].clear();
     return absl::OkStatus();
   }
@@ -305,7 +321,7 @@ TEST_F(Publisher, TheNewestRoleWins) {
 }
 
 TEST_F(Publisher, StaleLabelsAreCorrected) {
-  Make({.self = "", .recheck_after = 50ms, .relabel = 50ms});
+  Make({.self = "", .recheck_after = 50ms, .recheck_all = 50ms, .repair_after = 1ms});
   publisher_->Publish({Role::kPrimary, 7, {"pg-1"}, ""});
   ASSERT_TRUE(world_->Wait([&] { return Label("pg-0") == "primary"; }));
   {
@@ -314,6 +330,50 @@ TEST_F(Publisher, StaleLabelsAreCorrected) {
     world_->labels["pg-0"] = "";         // somebody edited it
   }
   ASSERT_TRUE(world_->Wait([&] { return Label("pg-0") == "primary" && Label("pg-1").empty(); }));
+}
+
+TEST_F(Publisher, APrimaryThatIsDeposedDuringARoundSparesItsSuccessor) {
+  Make({});
+  world_->hangs = true;
+  publisher_->Publish({Role::kPrimary, 7, {"pg-1", "pg-2"}, ""});
+  ASSERT_TRUE(world_->Wait([&] { return !world_->calls.empty(); }));
+  publisher_->Publish({Role::kReplica, 7, {"pg-1", "pg-2"}, ""});
+  world_->Do([&] {
+    world_->labels["pg-2"] = "primary";
+    world_->hangs = false;
+  });
+  publisher_->Stop(10s);
+  EXPECT_EQ(Label("pg-2"), "primary");
+}
+
+TEST_F(Publisher, APrimaryThatWasCutOffWritesNothingBeforeItCanKnowItsSuccessor) {
+  Make({.self = "", .recheck_after = 5ms, .recheck_all = 5ms, .repair_after = 1h});
+  publisher_->Publish({Role::kPrimary, 7, {"pg-1"}, ""});
+  ASSERT_TRUE(world_->Wait([&] { return !world_->events.empty(); }));
+  world_->Do([&] {
+    world_->down = true;
+    world_->calls.clear();
+    world_->reads = 0;
+    world_->labels = {{"pg-1", "primary"}};
+  });
+  ASSERT_TRUE(world_->Wait([&] { return world_->reads > 2; }));
+  world_->Do([&] {
+    world_->down = false;
+    world_->reads = 0;
+  });
+  ASSERT_TRUE(world_->Wait([&] { return world_->reads == 2; }));
+  EXPECT_THAT(publisher_->Problem(), HasSubstr("the label primary"));
+  publisher_->Publish({Role::kReplica, 8, {"pg-1"}, ""});
+  publisher_->Stop(10s);
+  EXPECT_THAT(world_->calls, ElementsAre("pg-0=replica"));
+}
+
+TEST_F(Publisher, AReplicaDropsALabelPrimaryThatCameLate) {
+  Make({.self = "", .recheck_after = 5ms, .recheck_all = 5ms, .repair_after = 1ms});
+  publisher_->Publish({Role::kReplica, 8, {"pg-1"}, ""});
+  ASSERT_TRUE(world_->Wait([&] { return world_->reads > 2; }));
+  world_->Do([&] { world_->labels["pg-0"] = "primary"; });
+  EXPECT_TRUE(world_->Wait([&] { return Label("pg-0") == "replica"; }));
 }
 
 TEST_F(Publisher, FencedAndUnknownHaveNoLabelAndStopSaysTheLastWord) {

@@ -30,6 +30,16 @@ class PodApi : public KubeClient {
   }
 };
 
+TEST_F(PodApi, AnAgentThatOutlivedItsPodDoesNotTakeTheNewPodsLabelForItsOwn) {
+  agent::KubePodApi api =
+      Api(Answer(200, R"({"kind":"Pod","metadata":{"name":"pg-0","resourceVersion":"5","uid":"old"}})"),
+          PodWith("primary"));
+  EXPECT_EQ(api.GetRole("pg-0", In(5s)).value_or(""), "primary");
+  ASSERT_TRUE(api.SetRole("pg-0", "replica", In(5s)).ok());
+  EXPECT_TRUE(absl::IsNotFound(api.GetRole("pg-0", In(5s)).status()));
+  EXPECT_EQ(api.GetRole("pg-1", In(5s)).value_or(""), "primary");
+}
+
 TEST_F(PodApi, ARefusedLabelRemovalIsAnError) {
   const std::string refused = StatusAnswer(422, "Invalid");
   EXPECT_TRUE(RemoveRoleLabel(refused, PodWith("replica")).ok()) << "the patch tests for another value";
