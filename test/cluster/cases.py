@@ -11,8 +11,9 @@ import cases_change
 import cases_coordinator
 import cases_rabbitmq
 from engine import NODE
+from engine_redis import WAITS
 from procs import now_ns
-from world import Failure
+from world import ROLE, Failure
 
 # planned: nothing breaks, people only change something. engines: names of those that have the case; None: all.
 Case = namedtuple("Case", "name function goal peer quick planned engines", defaults=(False, None))
@@ -94,8 +95,8 @@ def node_power(w, m):
     m.healing_from()
 
 
-def accept_loss(w, m):
-    """the nodes of the primary and of a standby lose their network: `mainstay failover --accept-loss`"""
+def _cut_two(w, m):
+    """Returns the member that is left, on the clients' node, and the other nodes."""
     m.may_lose = True
     pods, here = w.pods(), w.writer_node()
     left = next(n for n in pods if w.node_of(n) == here)
@@ -106,17 +107,41 @@ def accept_loss(w, m):
             m.undo(w.bed.restore, node)
             w.bed.cut(node)
     m.fault(cut)
+    return left, gone
+
+
+def two_cut(w, m):
+    """two nodes lose their network, the primary's among them"""
+    _, gone = _cut_two(w, m)
+    gone_at = now_ns()
+    w.wait("the last member takes writes", lambda: m.load.recovered(gone_at, but=WAITS), 60)
+    w.wait("WAIT gives up", lambda before=len(m.load.warned): len(m.load.warned) > before, 30)
+    if m.load.recovered(gone_at, 1):
+        m.problem("WAIT confirmed a write without a replica")
+    for node in gone:
+        w.bed.restore(node)
+    m.healing_from()
+
+
+def accept_loss(w, m):
+    """the nodes of the primary and of a standby lose their network: `mainstay failover --accept-loss`"""
+    left, gone = _cut_two(w, m)
     gone_at = now_ns()
     time.sleep(15)
     if m.load.recovered(gone_at, 1):  # the others' writes may be missing: nobody may lead by itself, unless the last voter is left
         m.note(f"{left} had everything: it leads without being asked")
     else:
-        # (Where nobody has to acknowledge, it takes over when the lease ends: then it refuses, and leads.)
         m.note(w.kubectl("exec", left, "-c", "mainstay", "--", "mainstay", "failover", left, "--accept-loss", "--yes", timeout=90, check=False).strip())
     m.wait_clients(60)
     for node in gone:
         w.bed.restore(node)
     m.healing_from()
+
+
+def label_lost(w, m):
+    """somebody removes the label of the primary's pod"""
+    m.fault(lambda: w.kubectl("label", "pod", m.primary, f"{ROLE}-"))
+    w.wait("status names the label", lambda: "has lost the label primary" in str(w.status(m.primary)["warnings"]), 60)
 
 
 def _power_on(w, node):
@@ -226,7 +251,9 @@ CASES = [
     Case("delete-force", delete_force, 1.5, FORCE, True),
     Case("node-cut", node_cut, NODE, ISOLATED, True),
     Case("node-power", node_power, NODE, DEAD, False),
-    Case("accept-loss", accept_loss, None, "", False),
+    Case("accept-loss", accept_loss, None, "", False, False, ("postgresql",)),
+    Case("two-cut", two_cut, None, "", False, False, ("redis",)),
+    Case("label-lost", label_lost, 15.0, "", True, True),
     Case("kubelet-stopped", kubelet_stopped, 1.5, "", False, True),
     Case("drain", drain, 1.5, "", False, True),
     Case("api-down", api_down, 1.5, API, True, True),

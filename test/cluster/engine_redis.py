@@ -12,6 +12,7 @@ import shell
 from engine import Engine
 
 ROWS, CONFIRMED, LOG, PROBE, REGISTER = "mainstay:rows", "mainstay:confirmed", "mainstay:log", "mainstay:probe", "mainstay:register"
+WAITS = "kept1"  # the client that sends WAIT
 NOT_PRIMARY = ("READONLY", "MASTERDOWN", "LOADING", "NOREPLICAS", "UNBLOCKED")
 
 
@@ -58,7 +59,7 @@ class Redis(Engine):
         return Session(target, timeout)
 
     def table(self, source):
-        return PROBE if source.startswith("beside") else {"kept1": CONFIRMED, "kept2": LOG}.get(source, ROWS)
+        return PROBE if source.startswith("beside") else {WAITS: CONFIRMED, "kept2": LOG}.get(source, ROWS)
 
     def promised(self, source, planned):
         return planned or self.table(source) == CONFIRMED

@@ -164,7 +164,7 @@ class Load:
         edge = [before[-1] if before else self.begun] + [t for t in times if t > since] + [until]
         return max(b - a for a, b in zip(edge, edge[1:])) / 1e9
 
-    def recovered(self, since, count=3):
+    def recovered(self, since, count=3, but=None):
         """Every client of the Service was acknowledged `count` writes that were sent after the moment."""
         have = {}
         for a in reversed(self.write_acks):
@@ -172,7 +172,7 @@ class Load:
                 break
             if a.sent >= since:
                 have[a.source] = have.get(a.source, 0) + 1
-        return all(have.get(s, 0) >= count for kind in ("kept", "fresh", "pool") for s in self.sources(kind))
+        return all(have.get(s, 0) >= count for kind in ("kept", "fresh", "pool") for s in self.sources(kind) if s != but)
 
     def last_ack_of(self, address):
         return max((a.acked for a in self.write_acks + self.probe_acks if a.member == address), default=0)

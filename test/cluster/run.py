@@ -245,6 +245,9 @@ def run(o, results):
                 world.parameters.update(appendonly="no", save="")
                 world.install()
             results.append(run_case(world, case, o.quick))
+    except Failure as failure:
+        say(f"evidence: {world.keep_evidence('install', str(failure))}")
+        raise
     finally:
         if o.keep:
             say(f"the bed stays: ./dev kube --prefix {o.prefix} kubectl -n db get pods; ./dev kube --prefix {o.prefix} down")
@@ -272,7 +275,7 @@ def main(argv):
             json.dump({"date": time.strftime("%F %T"), "engine": o.engine, "lock": o.lock, "profile": o.profile, "quick": o.quick, "results": results,
                        "ended_early": broken}, f, indent=1)
             f.write("\n")
-    if o.write_docs and results:
+    if o.write_docs and not broken:
         write_docs(results, o)
     return 1 if broken or not all(r["ok"] for r in results) else 0
 
