@@ -226,6 +226,7 @@ absl::Status Restore::FetchWal() {
     // The server takes whole segments only; behind the end of the log there are zeros.
     if (ftruncate(fd.get(), static_cast<off_t>(plan_.archive.segment)) != 0)
       return ErrnoStatus(errno, "lengthening", path);
+    if (piece.kind != WalObject::Kind::kTail) sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
     return absl::OkStatus();
   };
   const absl::Status status = ForEachWal(plan_, store_, Reading(), fetch);

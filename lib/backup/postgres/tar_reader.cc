@@ -16,6 +16,7 @@ namespace mainstay::backup {
 namespace {
 
 constexpr uint64_t kWriteBack = 8 << 20;
+constexpr uint64_t kSmallFile = 256 << 10;  // such files go to the disk faster all at once
 
 // Up to the first zero byte.
 std::string Field(absl::string_view block, size_t at, size_t size) {
@@ -107,6 +108,7 @@ absl::Status TarReader::Open(const TarEntry& entry) {
     return CloseEntry();
   }
   left_ = entry.size;
+  dirty_ = 0;
   padding_ = (kTarBlock - entry.size % kTarBlock) % kTarBlock;
   next_ += left_ + padding_;
   const std::optional<std::string> changed =
@@ -159,10 +161,15 @@ absl::Status TarReader::Write(absl::string_view piece) {
       const absl::string_view mine =
           piece.substr(0, static_cast<size_t>(std::min<uint64_t>(left_, piece.size())));
       MAINSTAY_RETURN_IF_ERROR(changes_ ? changes_->Write(mine) : WriteFd(file_.get(), mine, path_));
-      // Start writeback now. One large flush at the end would also stall a server on the same disk.
-      if (left_ / kWriteBack != (left_ - mine.size()) / kWriteBack)
-        sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
       left_ -= mine.size();
+      dirty_ += mine.size();
+      // This starts the writeback, and frees what is on the disk already. A restore thus reuses a few pages,
+      // which is faster than fresh ones, and neither evicts the cache of a server beside it nor stalls that
+      // with one large flush.
+      if (dirty_ >= (left_ == 0 ? kSmallFile : kWriteBack)) {
+        posix_fadvise(file_.get(), 0, 0, POSIX_FADV_DONTNEED);
+        dirty_ = 0;
+      }
       piece.remove_prefix(mine.size());
       if (left_ == 0) MAINSTAY_RETURN_IF_ERROR(CloseEntry());
     } else if (padding_ > 0) {

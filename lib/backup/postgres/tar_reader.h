@@ -79,6 +79,7 @@ class TarReader {
   std::string path_;                        // of file_
   uint64_t left_ = 0;                       // of its content
   uint64_t padding_ = 0;                    // after it
+  uint64_t dirty_ = 0;                      // written since its last writeback began
   uint64_t next_ = 0;                       // where the next header begins
   bool ended_ = false, replace_ = false;
   OnEntry on_entry_;
