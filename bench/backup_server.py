@@ -91,17 +91,27 @@ class Server(ArchivingCluster):
         self.prepare()
         self.wait_ready(120)
         self.archive("/bin/true")  # without a command the server keeps all WAL
-        self.pgbench("-i", "-q", "-s", str(max(1, round(gigabytes * 7))))
+        databases = max(1, round(gigabytes))  # copying one is much faster than filling it
+        self.pgbench("-i", "-q", "-s", str(max(1, round(gigabytes / databases * 7))))
         m = self.member
         m.superuser("CREATE TABLE orders (id bigint PRIMARY KEY, customer int, created timestamptz, state text, amount numeric(10, 2), note text);"
                     " CREATE INDEX ON orders (customer)", "app")
-        while self.gigabytes < gigabytes:
+        while self.size() < gigabytes / databases:
             subprocess.run(self.psql(ROWS.format(self.rows, ROWS_AT_ONCE)), check=True, timeout=600, cwd="/", stdout=subprocess.DEVNULL)
             self.rows += ROWS_AT_ONCE
-            self.gigabytes = int(m.superuser("SELECT sum(pg_database_size(oid)) FROM pg_database")) / 1e9
         m.superuser("GRANT SELECT ON ALL TABLES IN SCHEMA public TO PUBLIC", "app")
         for statement in ("VACUUM ANALYZE", "CHECKPOINT"):
             subprocess.run(self.psql(statement), check=True, timeout=3600, cwd="/")
+        m.superuser("ALTER DATABASE app ALLOW_CONNECTIONS false")
+        m.superuser("SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = 'app'")
+        strategy = ["-S", "file_copy"] if int(m.superuser("SHOW server_version_num")) >= 150000 else []
+        for number in range(1, databases):
+            subprocess.run(self.client("createdb", *strategy, "-T", "app", f"copy{number}"), check=True, timeout=600, cwd="/")
+        m.superuser("ALTER DATABASE app ALLOW_CONNECTIONS true")
+        self.gigabytes = self.size()
+
+    def size(self) -> float:
+        return int(self.member.superuser("SELECT sum(pg_database_size(oid)) FROM pg_database")) / 1e9
 
     def client(self, program: str, *args: str) -> "list[str]":
         return as_user(self.user) + [os.path.join(PG_BIN, program), "-h", self.member.run_dir, "-p", str(self.member.pg_port), "-U", "postgres", *args]

@@ -296,7 +296,7 @@ def fence_table(fence):
     names = {"lateness": "deadline to first kill", "emptying": "first kill to last process gone", "late_ack": "deadline to last acknowledgement"}
     return ["### Fence", "", f"The [shim](SHIM.md), in mode `{fence['mode']}`, reached {fence['fences']} deadlines while {fence['writers']} clients wrote.", "",
             "| ms | median | 99 % | worst |", "|---|---|---|---|",
-            *[f"| {what} | {fence[k]['p50']:.1f} | {fence[k]['p99']:.1f} | {fence[k]['max']:.1f} |" for k, what in names.items()], "",
+            *[f"| {what} | {fence[k]['p50']:z.1f} | {fence[k]['p99']:.1f} | {fence[k]['max']:.1f} |" for k, what in names.items()], "",
             f"{fence['acks_after_empty']} writes were acknowledged after the last process was gone.", ""]
 
 

@@ -11,6 +11,7 @@ Memory is the peak RSS of Mainstay's command. MinIO and pgBackRest are fetched o
 """
 import argparse
 import datetime
+import json
 import os
 import pathlib
 import shutil
@@ -33,7 +34,8 @@ JSON_FILE = os.path.join(ROOT, "docs", "transfers.json")
 BEGIN, END = "<!-- transfers: begin (written by ./dev bench --transfers --write-docs) -->", "<!-- transfers: end -->"
 DELAYS_MS = (0, 50)
 WORK = ("backup", "verify", "restore")
-FAR_GOAL, PEER_GOAL = 0.8, 1.25
+GOALS = json.loads(pathlib.Path(ROOT, "bench", "budgets.json").read_text(encoding="utf-8"))["transfer_speed"]
+FAR_GOAL, PEER_GOAL = GOALS["against_no_delay"], GOALS["restore_against_pgbackrest"]
 LARGE_GB = 10
 
 
