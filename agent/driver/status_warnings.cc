@@ -97,9 +97,9 @@ std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime 
 void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* v) {
   if (s.store_failures > 0) {
     rpc::Warn(v, Topic::kLock,
-              "The lock does not answer (" + std::to_string(s.store_failures) +
-                  " requests in a row): " + extras.store_problem +
-                  ". Check the connection to the Kubernetes API server, or the lock's directory.");
+              "The lock does not answer (" + std::to_string(s.store_failures) + " requests in a row): " +
+                  extras.store_problem + (extras.store_problem.ends_with('?') ? "" : ".") +
+                  " Check the connection to the Kubernetes API server, or the lock's directory.");
   }
   if (s.lock == election::LockView::kDamaged) {
     rpc::Warn(v, Topic::kLock,

@@ -10,7 +10,9 @@ bool ReadDue(const Context& c) { return c.s.must_read && StoreIdle(c.s) && c.now
 bool RereadDue(const Context& c) {
   const State& s = c.s;
   const bool stale = Present(s) && c.now >= std::max(s.seen_at, s.read_at) + LeaseWait(s) * 2;
-  return (s.lock == LockView::kDamaged || stale) && StoreIdle(s) && c.now >= s.next_read;
+  // A replica lives on its watch, so no other request would show that the store answers again.
+  const bool failed = s.store_failures > 0;
+  return (s.lock == LockView::kDamaged || stale || failed) && StoreIdle(s) && c.now >= s.next_read;
 }
 
 bool SaveDue(const Context& c) {

@@ -310,7 +310,7 @@ const Row kRows[] = {
     // ---- Whenever nothing else is to be done ----
     {"lock.read", kAnyPhase, "the lock must be read", "Read the lock.", "", true, ReadDue, SendRead},
     {"lock.look", In(Phase::kJoining, Phase::kReplica, Phase::kFenced),
-     "the lock was damaged when last seen, or not renewed for twice the lease duration",
+     "the lock was damaged when last seen, did not answer, or was not renewed for twice the lease duration",
      "Read the lock again, in case the watch missed a change.", "", true, RereadDue, SendRead},
     // Promises and fences are saved before they count; this is for the rest.
     {"memory.save", In(Phase::kReplica, Phase::kPrimary, Phase::kFenced), "the persistent state changed",

@@ -70,6 +70,25 @@ TEST(Follow, NotWhileItStreamsOrThePrimaryIsClosed) {
   EXPECT_THAT(Decided(Second(std::move(frozen), kNow + seconds(300), false)), Not(HasSubstr("follow")));
 }
 
+TEST(Follow, AFailedReadIsRepeatedThoughTheWatchRecoversFirst) {
+  State s = Follower();
+  s.store_failures = 35;
+  s.must_read = true;
+  s.next_read = kNow + seconds(1);
+  const Record record = *s.view;
+  Result r = Step(std::move(s), RecordSeen{"8", record}, kNow);
+  EXPECT_EQ(r.state.store.id, 0U) << "the backoff holds";
+  r = Second(std::move(r.state), kNow + seconds(1), true);
+  StoreDone done;
+  done.id = r.state.store.id;
+  done.outcome = StoreOutcome::kOk;
+  done.version = "8";
+  done.record = record;
+  r = Step(std::move(r.state), done, kNow + seconds(1));
+  EXPECT_EQ(r.state.store_failures, 0);
+  EXPECT_EQ(r.state.store.id, 0U);
+}
+
 // `mainstay forget c`, done by the primary.
 TEST(Follow, AReplicaAlsoDropsAForgottenPeer) {
   State s = Follower();
