@@ -3,6 +3,7 @@
 A case calls m.fault(...) at the moment from which an outage counts, and returns when what it did is done (or undone by m.undo). The
 runner then waits until all clients write again and all members are well, and compares all rows (run.py).
 """
+import signal
 import time
 from collections import namedtuple
 
@@ -144,6 +145,19 @@ def label_lost(w, m):
     w.wait("status names the label", lambda: "has lost the label primary" in str(w.status(m.primary)["warnings"]), 60)
 
 
+def proxy_late(w, m):
+    """a switchover that kube-proxy learns of 20 s late"""
+    def send(number):
+        for node in w.bed.cluster.ready_nodes():
+            w.bed.daemons.signal(f"proxy-{node}", number)
+    m.undo(send, signal.SIGCONT)
+    send(signal.SIGSTOP)
+    switchover(w, m)
+    time.sleep(20)  # longer than a former primary turns all clients away
+    send(signal.SIGCONT)
+    m.healing_from()
+
+
 def _power_on(w, node):
     if node not in w.bed.cluster.ready_nodes() or not w.bed.daemons.pid(f"kubelet-{node}"):
         w.bed.power_on(node)
@@ -254,6 +268,7 @@ CASES = [
     Case("accept-loss", accept_loss, None, "", False, False, ("postgresql",)),
     Case("two-cut", two_cut, None, "", False, False, ("redis",)),
     Case("label-lost", label_lost, 15.0, "", True, True),
+    Case("proxy-late", proxy_late, 25.0, "", False, True),
     Case("kubelet-stopped", kubelet_stopped, 1.5, "", False, True),
     Case("drain", drain, 1.5, "", False, True),
     Case("api-down", api_down, 1.5, API, True, True),

@@ -95,8 +95,11 @@ def table(runs):
         lines.append(f"| {what} | " + " | ".join(cell(found[engine].get(what)) for engine in runs) + f" | {peer} |")
     acknowledged, lost, unconfirmed, overlap = (sum(r.get(total) or 0 for run in runs.values() for r in run["results"]) for total in ("acknowledged", "lost", "unconfirmed", "overlap_ms"))
     lines += ["", f"**Of {acknowledged:,} acknowledged writes, {lost:,} were lost**, not counting {unconfirmed:,} unconfirmed ones. There were two primaries for {overlap:,} ms."]
-    measured = sorted({f"{run['measured']} with the profile `{run['profile']}` and the lock `{run['lock']}`" for run in runs.values()})
-    return "\n".join([BEGIN, *lines, "", f"{len(quiet)} other faults and changes cost at most {QUIET:g} s.", "", f"Measured {'; '.join(measured)}, on 2 cores.", END])
+    dates = {}
+    for run in runs.values():
+        dates.setdefault(f"with the profile `{run['profile']}` and the lock `{run['lock']}`", []).append(f"{run['title']} on {run['measured']}")
+    measured = [f"{how}: {', '.join(when)}" for how, when in dates.items()]
+    return "\n".join([BEGIN, *lines, "", f"{len(quiet)} other faults and changes cost at most {QUIET:g} s.", "", f"Measured on 2 cores {'; '.join(measured)}.", END])
 
 
 def write_docs(results, o):

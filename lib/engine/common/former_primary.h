@@ -15,6 +15,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <optional>
 
 #include "lib/base/time.h"
 
@@ -26,6 +27,8 @@ class FormerPrimary {
   // A client that still connects after this long wants this very member: a monitor or an administrator.
   // Clients that are misrouted later are recognized by their refused writes.
   static constexpr Duration kMost = std::chrono::seconds(10);
+  // After an outage of the API server, kube-proxy and the endpoints' controller each wait up to a minute.
+  static constexpr Duration kLatest = std::chrono::minutes(2);
 
   // Call while this member is the primary, or if it was when last seen.
   void OnPrimary() {
@@ -45,6 +48,11 @@ class FormerPrimary {
   }
   // True for the primary, and for a former primary to which clients may still be routed.
   bool active() const { return active_; }
+  // Once active() has ended: the last moment at which a late Service may have sent a client here.
+  std::optional<MonoTime> misrouted_until() const {
+    if (active_ || streams_since_.is_past()) return std::nullopt;
+    return streams_since_ + kLatest;
+  }
 
  private:
   std::atomic<bool> active_ = false;

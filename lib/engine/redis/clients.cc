@@ -11,9 +11,9 @@
 namespace mainstay::engine::redis {
 namespace {
 
-// Commands that may write through the commands that they run.
-bool RunsOthers(const std::string& command) {
-  for (const char* one : {"exec", "eval", "evalsha", "fcall"})
+// Commands that may write through the commands that they run, or that only follow a write.
+bool ImpliesWrite(const std::string& command) {
+  for (const char* one : {"exec", "eval", "evalsha", "fcall", "wait", "waitaof"})
     if (command == one) return true;
   return false;
 }
@@ -74,12 +74,20 @@ absl::Status Clients::CutWriters(MonoTime deadline) {
   std::set<std::string> writing;
   size_t i = 0;
   for (const std::string& command : commands) {
-    if (RunsOthers(command) || (i < flags.items.size() && Writes(flags.items[i]))) writing.insert(command);
+    if (ImpliesWrite(command) || (i < flags.items.size() && Writes(flags.items[i]))) writing.insert(command);
     ++i;
   }
   std::vector<int64_t> ids;
   for (const ClientSession& session : sessions)
     if (IsApplication(session) && writing.count(session.command) > 0) ids.push_back(session.id);
+  // Redis does not say whose write it refused, and a pipeline may end with a read.
+  if (const auto until = former_primary_.misrouted_until(); until && ids.empty()) {
+    const MonoTime now = BootClock().Now();
+    const auto seconds = [](Duration d) { return std::chrono::ceil<std::chrono::seconds>(d).count(); };
+    for (const ClientSession& session : sessions)
+      if (MayHaveWritten(session, seconds(now - *until), seconds(now - probed_at_)))
+        ids.push_back(session.id);
+  }
   return CutSessions(ids, deadline).status();
 }
 
@@ -101,6 +109,7 @@ void Clients::SendAway(const Info& info, const Reply& written, MonoTime deadline
     if (cut.ok()) former_primary_.RecordProbe(*cut, info.replication->link_up, BootClock().Now());
   }
   if (more) status.Update(CutWriters(deadline));
+  probed_at_ = BootClock().Now();
   static LogLimiter limiter(std::chrono::seconds(30));
   if (uint64_t held = 0; !status.ok() && limiter.Allow(BootClock().Now(), &held))
     Log(LogLevel::kWarn, "redis", "clients of the former primary may still be connected here",

@@ -31,6 +31,7 @@ class Clients {
 
   FormerPrimary former_primary_;
   int64_t refused_writes_ = 0;  // the server's count of READONLY errors after the last probe
+  MonoTime probed_at_ = BootClock().Now();
 };
 
 }  // namespace mainstay::engine::redis

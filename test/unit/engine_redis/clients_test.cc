@@ -42,6 +42,30 @@ TEST(ClientList, ThePrimaryIsNoClientOfItsReplica) {
   EXPECT_TRUE(IsApplication(sessions[1])) << "on one machine all clients are local";
 }
 
+TEST(ClientList, OnlyOldAndActiveSessionsMayHideAWrite) {
+  std::vector<int64_t> suspects;
+  for (const ClientSession& session :
+       ParseClientList("id=1 addr=10.0.0.1:1 age=60 idle=1 flags=N cmd=ttl user=app\n"
+                       "id=2 addr=10.0.0.1:2 age=59 idle=0 flags=N cmd=get user=app\n"
+                       "id=3 addr=10.0.0.1:3 age=90 idle=2 flags=N cmd=get user=app\n"
+                       "id=4 addr=10.0.0.1:4 age=90 idle=0 flags=P cmd=psubscribe user=app\n"
+                       "id=5 addr=127.0.0.1:5 age=90 idle=0 flags=N cmd=info user=exporter\n"))
+    if (MayHaveWritten(session, 60, 1)) suspects.push_back(session.id);
+  EXPECT_EQ(suspects, std::vector<int64_t>{1});
+}
+
+TEST(FormerPrimary, RemembersHowLongClientsMayHaveBeenMisrouted) {
+  FormerPrimary former;
+  const MonoTime now = BootClock().Now();
+  EXPECT_EQ(former.misrouted_until(), std::nullopt) << "never led";
+  former.OnPrimary();
+  former.RecordProbe(0, true, now);
+  former.RecordProbe(0, true, now + FormerPrimary::kQuiet);
+  EXPECT_EQ(former.misrouted_until(), now + FormerPrimary::kLatest);
+  former.OnPrimary();
+  EXPECT_EQ(former.misrouted_until(), std::nullopt);
+}
+
 TEST(FormerPrimary, IsOneUntilNobodyComesForAWhile) {
   FormerPrimary former;
   MonoTime now = BootClock().Now();

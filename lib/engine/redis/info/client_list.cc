@@ -26,6 +26,8 @@ std::vector<ClientSession> ParseClientList(absl::string_view text) {
       const std::pair<absl::string_view, absl::string_view> part =
           absl::StrSplit(field, absl::MaxSplits('=', 1));
       if (part.first == "id" && !absl::SimpleAtoi(part.second, &session.id)) session.id = 0;
+      if (part.first == "age" && !absl::SimpleAtoi(part.second, &session.age_s)) session.age_s = 0;
+      if (part.first == "idle" && !absl::SimpleAtoi(part.second, &session.idle_s)) session.idle_s = 0;
       if (part.first == "addr") session.remote = IsRemote(part.second);
       if (part.first == "flags") session.link = part.second.find_first_of("MS") != absl::string_view::npos;
       if (part.first == "user") session.user = std::string(part.second);
@@ -41,5 +43,11 @@ bool IsApplication(const ClientSession& session) {
 }
 
 bool IsForeign(const ClientSession& session) { return session.remote && IsApplication(session); }
+
+bool MayHaveWritten(const ClientSession& session, int64_t age_s, int64_t active_s) {
+  // Receiving a message also ends a subscriber's idle time.
+  return IsForeign(session) && session.age_s >= age_s && session.idle_s <= active_s &&
+         !absl::EndsWith(session.command, "subscribe");
+}
 
 }  // namespace mainstay::engine::redis

@@ -16,6 +16,8 @@ struct ClientSession {
   bool link = false;    // a replication link: the primary is a client of its replica
   std::string user;
   std::string command;  // the last one, in lower case: "set", "config|get"
+  int64_t age_s = 0;
+  int64_t idle_s = 0;
 };
 
 // Skips lines without an id. Supports Redis 6.2 to 8 and Valkey.
@@ -25,6 +27,8 @@ std::vector<ClientSession> ParseClientList(absl::string_view text);
 bool IsApplication(const ClientSession& session);
 // Whether it is an application on another machine.
 bool IsForeign(const ClientSession& session);
+// Whether it is a foreign session, at least `age_s` old, that sent commands in the last `active_s` seconds.
+bool MayHaveWritten(const ClientSession& session, int64_t age_s, int64_t active_s);
 
 }  // namespace mainstay::engine::redis
 
