@@ -125,7 +125,7 @@ class Mainstay(Tool):
         return self.member.archive_argv(*args)
 
     def backup(self) -> "list[str]":
-        return self.argv("backup")
+        return self.argv("backup", "--full")
 
     def restore(self, to: str) -> "list[str]":
         return self.argv("restore", "--to", to)
