@@ -15,6 +15,7 @@ import datetime
 import os
 import pathlib
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -90,7 +91,8 @@ def restore(tool: Tool, server: Server, log: str, kib: Callable[[int], int] = pr
         took = time.monotonic() - begun
         cpu += cpu_seconds(restored.process.pid)
         found = str(restored.sql("SELECT sum(abalance) FROM pgbench_accounts", timeout=600)[0][0])
-        restored.stop()
+        restored.process.signal(signal.SIGQUIT)  # after SIGKILL its children would write while the folder is removed
+        restored.process.popen.wait(120)
         if found != rows:
             raise Failure(f"{tool.name} restored other rows: {found} instead of {rows}")
         return {"restore_s": took, "restore_cpu_s": cpu, "restore_mib": peak}
