@@ -24,6 +24,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "absl/synchronization/mutex.h"
 #include "google/protobuf/util/time_util.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/channel.h"
@@ -333,4 +334,8 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace mainstay
 
-int main(int argc, char** argv) { return mainstay::Main(argc, argv); }
+int main(int argc, char** argv) {
+  // Off as in real agents: with ten thousand streams it takes CPU from the coordinator.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  return mainstay::Main(argc, argv);
+}

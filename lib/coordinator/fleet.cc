@@ -108,6 +108,7 @@ void Fleet::AddAgent(const std::string& address, const std::string& ns) {
   if (!fresh) return;
   it->second.address = address;
   it->second.ns = ns;
+  unheard_.insert(address);
   ++untried_;
 }
 
@@ -116,6 +117,7 @@ void Fleet::Lost(const std::string& address) {
   if (it == agents_.end()) return;
   const Agent gone = std::move(it->second);
   if (gone.link == v1::AGENT_LINK_CONNECTING) --untried_;
+  unheard_.erase(gone.address);
   agents_.erase(it);
   if (gone.status == nullptr) return;
   clusters_[gone.key].addresses.erase(address);
@@ -135,6 +137,7 @@ void Fleet::OnStatus(const std::string& address, std::shared_ptr<const v1::Statu
   Agent& agent = it->second;
   if (agent.link == v1::AGENT_LINK_CONNECTING) --untried_;
   const std::shared_ptr<const v1::Status> before = std::exchange(agent.status, std::move(status));
+  if (before == nullptr) unheard_.erase(address);
   const bool up = std::exchange(agent.link, v1::AGENT_LINK_UP) == v1::AGENT_LINK_UP;
   agent.problem.clear();
   agent.heard_at = now;
@@ -286,8 +289,9 @@ absl::StatusOr<v1::ListClustersReply> Fleet::List(const v1::ListClustersRequest&
   }
   out.set_incomplete(untried_ > 0);
   if (!request.page_token().empty()) return out;
-  for (const auto& [address, agent] : agents_) {
-    if (agent.status != nullptr || out.unheard_size() == kMaxUnheard) continue;
+  for (const std::string& address : unheard_) {
+    if (out.unheard_size() == kMaxUnheard) break;
+    const Agent& agent = agents_.at(address);
     v1::AgentView* view = out.add_unheard();
     view->set_address(address);
     view->set_link(agent.link);

@@ -17,6 +17,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -123,7 +124,8 @@ class Fleet {
   void Touch(const ClusterKey& key);
   void Mark(const ClusterKey& key, Cluster* cluster);
 
-  std::map<std::string, Agent> agents_;                // by address
+  std::unordered_map<std::string, Agent> agents_;      // by address
+  std::set<std::string> unheard_;                      // addresses of those without a status
   std::map<ClusterKey, std::set<std::string>> named_;  // addresses by reported namespace and name
   std::map<ClusterKey, Cluster> clusters_;
   std::map<uint64_t, ClusterKey> order_;  // by their last change
