@@ -50,6 +50,7 @@ class Run:
         self.begun = time.monotonic()
         self.acknowledged = self.lost = self.given_up = self.green = 0
         self.end = time.monotonic() + o.minutes * 60
+        self.version = ""  # of the server
 
     def more(self):
         return self.number < self.o.first - 1 + self.o.rounds if self.o.rounds else time.monotonic() < self.end
@@ -65,6 +66,8 @@ class Run:
             acknowledged, lost, given_up = self.world.judge()
             self.acknowledged, self.lost, self.given_up = self.acknowledged + acknowledged, self.lost + lost, self.given_up + given_up
             self.judged = self.number
+            if self.o.write_docs:
+                self.version = self.cluster.members[0].status()["database"]["version"]
             say(self.summary())
 
     def round(self, primary, plan):
@@ -133,7 +136,7 @@ class Run:
     def entry(self):
         rounds, gaps = self.number - self.o.first + 1, sorted(self.gaps) or [0]
         return {"command": self.command(self.o.first, rounds), "rounds": rounds, "acknowledged": self.acknowledged, "lost": self.lost, "given_up": self.given_up,
-                "green": self.green,
+                "green": self.green, "version": self.version,
                 "median_s": round(gaps[len(gaps) // 2], 2), "worst_s": round(gaps[-1], 2), "round_s": round((time.monotonic() - self.begun) / max(rounds, 1), 1)}
 
     def keep(self, failure):

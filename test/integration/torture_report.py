@@ -2,6 +2,7 @@
 import json
 import os
 import sys
+import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(os.path.join(ROOT, "bench"))
@@ -12,12 +13,14 @@ BEGIN, END = "<!-- torture: begin (written by ./dev torture --write-docs) -->", 
 
 
 def table(entries):
-    text = [BEGIN, "| command | rounds | acknowledged | lost | given up | green statuses, all true | outage of a fault, median / worst |",
-            "|---|---|---|---|---|---|---|"]
+    text = [BEGIN, "| command | version | rounds | acknowledged | lost | given up | green statuses, all true | outage of a fault, median / worst |",
+            "|---|---|---|---|---|---|---|---|"]
     ordered = sorted(entries.values(), key=lambda e: e["command"])
-    for e in (e for e in ordered if "rounds" in e):
-        text.append(f"| `{e['command']}` | {e['rounds']:,} | {e['acknowledged']:,} | {e['lost']:,} | {e['given_up']:,} | {e['green']:,} | "
+    faults = [e for e in ordered if "rounds" in e]
+    for e in faults:
+        text.append(f"| `{e['command']}` | {e['version']} | {e['rounds']:,} | {e['acknowledged']:,} | {e['lost']:,} | {e['given_up']:,} | {e['green']:,} | "
                     f"{e['median_s']:.2f} / {e['worst_s']:.1f} s |")
+    text += ["", f"Measured {'; '.join(sorted({e['measured'] for e in faults}))}."]
     if backups := [e for e in ordered if "lives" in e]:
         text += ["", "| command | PostgreSQL | lives | begun by `09a8e5b7` | steps | restores, all right |", "|---|---|---|---|---|---|"]
         text += [f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {e['upgraded']:,} | {e['steps']:,} | {e['restores']:,} |" for e in backups]
@@ -30,6 +33,6 @@ def write(key, entry):
             entries = json.load(f)
     except OSError:
         entries = {}
-    entries[key] = entry
+    entries[key] = {**entry, "measured": time.strftime("%F") + marks.steal()}
     marks.keep(JSON_FILE, entries)
     marks.put(TEXT_FILE, BEGIN, END, table(entries))
