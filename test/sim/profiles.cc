@@ -14,7 +14,8 @@ using K = FaultKind;
 struct Weight {
   K kind;
   int weight;
-  // When given, every such fault is aimed at that moment (at who reached it) or target, and lasts that long.
+  // When given, every such fault strikes at that moment, hits that target (or else who reached the moment),
+  // and lasts that long.
   Moment at = Moment::none;
   int target = 0;
   int lo_ms = 0, hi_ms = 0;
@@ -121,11 +122,13 @@ void AddAimed(std::vector<Profile>& p) {
   p.push_back({.name = "again3", .members_lo = 3, .members_hi = 3, .durability = 2, .takeover = 1, .noise = 0, .per_minute = 16, .aimed_pm = 0, .fast_pm = 1000, .weights = {
       {.kind = K::isolate, .weight = 12, .target = kPrimaryTarget, .lo_ms = 1100, .hi_ms = 2200, .r = kWholly},
       {.kind = K::agent_pause, .weight = 8, .at = Moment::freeze_sent, .lo_ms = 300, .hi_ms = 2500}}});
-  p.push_back({.name = "forget3", .members_lo = 3, .members_hi = 3, .durability = 2, .takeover = 1, .noise = 0, .per_minute = 20, .aimed_pm = 0, .fast_pm = 1000, .weights = {
-      {.kind = K::isolate, .weight = 12, .target = kPrimaryTarget, .lo_ms = 1100, .hi_ms = 2200, .r = kWholly},
-      {.kind = K::agent_pause, .weight = 8, .at = Moment::freeze_sent, .lo_ms = 300, .hi_ms = 2500},
-      {.kind = K::agent_crash, .weight = 5, .at = Moment::frozen, .lo_ms = 20, .hi_ms = 200},
-      {.kind = K::node_death, .weight = 5, .at = Moment::frozen, .lo_ms = 20, .hi_ms = 200}}});
+  // A frozen voter restarts while the candidate's write is on its way, and the old primary is back but cannot renew.
+  p.push_back({.name = "forget3", .members_lo = 3, .members_hi = 3, .durability = 2, .takeover = 1, .noise = 0, .per_minute = 40, .aimed_pm = 0, .fast_pm = 1000, .weights = {
+      {.kind = K::isolate, .weight = 10, .target = kPrimaryTarget, .lo_ms = 1000, .hi_ms = 1400, .r = kWholly},
+      {.kind = K::cut_store, .weight = 10, .at = Moment::freeze_sent, .target = kPrimaryTarget, .lo_ms = 2000, .hi_ms = 3000, .r = kWholly},
+      {.kind = K::store_zombie, .weight = 10, .at = Moment::freeze_sent, .lo_ms = 100, .hi_ms = 200},
+      {.kind = K::agent_crash, .weight = 5, .at = Moment::acquire_sent, .target = kOtherTarget, .lo_ms = 20, .hi_ms = 100},
+      {.kind = K::node_death, .weight = 5, .at = Moment::acquire_sent, .target = kOtherTarget, .lo_ms = 20, .hi_ms = 100}}});
   p.push_back({.name = "keep3", .members_lo = 3, .members_hi = 3, .durability = 2, .takeover = 1, .noise = 0, .per_minute = 20, .aimed_pm = 0, .fast_pm = 1000, .weights = {
       {.kind = K::isolate, .weight = 12, .target = kPrimaryTarget, .lo_ms = 1100, .hi_ms = 1900, .r = kWholly},
       {.kind = K::shutdown, .weight = 6, .at = Moment::acquired, .lo_ms = 500, .hi_ms = 3000},
@@ -305,7 +308,7 @@ Fault DrawFault(Rng& r, const Profile& f, const std::vector<Weight>& weights, in
   }
   if (chosen.at != Moment::none) {
     x.trigger = chosen.at;
-    x.target = static_cast<int8_t>(kMomentTarget);
+    x.target = static_cast<int8_t>(chosen.target != 0 ? chosen.target : kMomentTarget);
     x.delay_ms = static_cast<int32_t>(r.Below(r.Chance(700) ? 8 : 100));
   } else if (chosen.target != 0) {
     x.trigger = Moment::none;
