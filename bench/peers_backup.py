@@ -15,7 +15,6 @@ import datetime
 import os
 import pathlib
 import shutil
-import signal
 import statistics
 import subprocess
 import sys
@@ -91,8 +90,7 @@ def restore(tool: Tool, server: Server, log: str, kib: Callable[[int], int] = pr
         took = time.monotonic() - begun
         cpu += cpu_seconds(restored.process.pid)
         found = str(restored.sql("SELECT sum(abalance) FROM pgbench_accounts", timeout=600)[0][0])
-        restored.process.signal(signal.SIGQUIT)  # after SIGKILL its children would write while the folder is removed
-        restored.process.popen.wait(120)
+        restored.stop()
         if found != rows:
             raise Failure(f"{tool.name} restored other rows: {found} instead of {rows}")
         return {"restore_s": took, "restore_cpu_s": cpu, "restore_mib": peak}

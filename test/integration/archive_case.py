@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import pwd
+import signal
 import subprocess
 import sys
 import threading
@@ -209,7 +210,8 @@ class RestoredServer:
             return False
 
     def stop(self):
-        self.process.kill()
+        self.process.signal(signal.SIGQUIT)  # after SIGKILL its children would go on writing
+        self.process.popen.wait(10)
 
 
 def restore_by_hand(cluster, **files):

@@ -66,8 +66,6 @@ class Run:
             acknowledged, lost, given_up = self.world.judge()
             self.acknowledged, self.lost, self.given_up = self.acknowledged + acknowledged, self.lost + lost, self.given_up + given_up
             self.judged = self.number
-            if self.o.write_docs:
-                self.version = self.cluster.members[0].status()["database"]["version"]
             say(self.summary())
 
     def round(self, primary, plan):
@@ -106,6 +104,7 @@ class Run:
             return
         self.green += 1
         status = json.loads(out.stdout)
+        self.version = status["database"].get("version", self.version)
         problem = self.world.contradict(status)
         if problem:
             raise Failure(f"`status --check=all` passes, but {problem}\n--- status\n{out.stdout}\n{self.cluster.describe()}")

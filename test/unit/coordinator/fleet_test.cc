@@ -122,6 +122,18 @@ TEST(Fleet, UnavailableUntilAllAgentsWereTried) {
   EXPECT_EQ(fleet.Resolve(other).status().code(), absl::StatusCode::kNotFound);
 }
 
+TEST(Fleet, AFailedAgentStaysUnheardAndALostOneDoesNot) {
+  Fleet fleet;
+  for (const char* address : {"c:1", "b:1", "a:1"}) fleet.AddAgent(address, "");
+  fleet.Failed("c:1", "refused");
+  fleet.Lost("b:1");
+  const auto reply = fleet.List({}, At(0));
+  ASSERT_TRUE(reply.ok()) << reply.status();
+  ASSERT_EQ(reply->unheard_size(), 2);
+  EXPECT_EQ(reply->unheard(0).address(), "a:1");
+  EXPECT_EQ(reply->unheard(1).problem(), "refused");
+}
+
 TEST(Fleet, PagesHoldAllOfThemOnce) {
   Fleet fleet;
   for (int i = 0; i < 250; ++i) ReportStatus(&fleet, Healthy(absl::StrCat("c", i), "a", "a", 1), At(0));
