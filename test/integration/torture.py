@@ -104,7 +104,8 @@ class Run:
             return
         self.green += 1
         status = json.loads(out.stdout)
-        self.version = status["database"].get("version", self.version)
+        if self.o.write_docs and not self.version:
+            self.version = self.cluster.members[0].status()["database"].get("version", "")
         problem = self.world.contradict(status)
         if problem:
             raise Failure(f"`status --check=all` passes, but {problem}\n--- status\n{out.stdout}\n{self.cluster.describe()}")
