@@ -19,22 +19,15 @@ namespace {
 constexpr char kPrimary[] = "primary";
 constexpr size_t kMaxEvents = 16;
 constexpr int kEventTries = 3;
+constexpr int kFailedChecksToWarn = 3;
 // A deletion changes the endpoints itself, and in a rolling update so did the pod before it, a moment ago.
 // kube-proxy rests for a second after each. A short grace period is needed for the handover.
 constexpr Duration kHandoverDelay = std::chrono::seconds(2);
 constexpr Duration kLeastGraceForDelay = std::chrono::seconds(15);
 
 std::string LabelOf(election::Role role) {
-  switch (role) {
-    case election::Role::kPrimary:
-      return kPrimary;
-    case election::Role::kReplica:
-      return "replica";
-    case election::Role::kFenced:
-    case election::Role::kUnknown:
-      break;
-  }
-  return "";
+  if (role == election::Role::kPrimary) return kPrimary;
+  return role == election::Role::kReplica ? "replica" : "";
 }
 
 std::vector<std::string> Without(const std::string& self, const std::vector<election::Name>& names) {
@@ -70,6 +63,8 @@ struct LabelPublisher::Shared {
   MonoTime next_check = MonoTime::Never();
   MonoTime next_full_check = MonoTime::Never();
   std::vector<std::string> wrong;  // pods that the last recheck found with a wrong label
+  int failed_checks = 0;           // of the own label, in a row
+  std::string check_problem;
   MonoTime repair_at = MonoTime::Never();
   uint64_t updates = 0;                    // calls of Opening and Publish
   bool pin = false, unpin = false;         // due now
@@ -109,6 +104,7 @@ struct LabelPublisher::Shared {
 
   void RestartChecks(MonoTime now) {
     ++updates;
+    failed_checks = 0;
     repair_at = MonoTime::Never();
     next_check = next_full_check = now + options.recheck_after;
   }
@@ -126,8 +122,12 @@ struct LabelPublisher::Shared {
       const absl::StatusOr<std::string> found = api->GetRole(pod, Deadline());
       lock.lock();
       if (updates != before) return;
-      if (absl::IsNotFound(found.status())) continue;
+      const bool gone = absl::IsNotFound(found.status());
+      if (pod == options.self) failed_checks = found.ok() || gone ? 0 : failed_checks + 1;
+      if (gone) continue;
       if (!found.ok()) {
+        check_problem = "the pod's label cannot be read back (" + std::string(found.status().message()) + ")";
+        next_check = now + options.recheck_after;
         Log(LogLevel::kWarn, "kubernetes", "a pod's role label could not be checked",
             {{"error", found.status()}});
         return;
@@ -365,7 +365,8 @@ void LabelPublisher::AskHandoverDelay(std::function<void(Duration)> done) {
 
 std::string LabelPublisher::Problem() const {
   std::lock_guard<std::mutex> lock(shared_->mutex);
-  return shared_->problem;
+  const Shared& s = *shared_;
+  return s.problem.empty() && s.failed_checks >= kFailedChecksToWarn ? s.check_problem : s.problem;
 }
 
 void LabelPublisher::RefreshMountedFiles() {

@@ -157,7 +157,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn(Topic::kSettings, WithSettingOrigin(doubt, extras.origins));
   if (!extras.label_problem.empty()) {
     warn(Topic::kOther,
-         "The role could not be published, so Services may send clients to the wrong member: " +
+         "The role could not be published or confirmed, so Services may send clients to the wrong member: " +
              extras.label_problem + ". The agent keeps trying.");
   }
   for (const std::string& problem : details.problems)

@@ -368,6 +368,22 @@ TEST_F(Publisher, APrimaryThatWasCutOffWritesNothingBeforeItCanKnowItsSuccessor)
   EXPECT_THAT(world_->calls, ElementsAre("pg-0=replica"));
 }
 
+TEST_F(Publisher, ALabelThatCannotBeReadIsAProblemUntilItCan) {
+  Make({.self = "", .recheck_after = 5ms, .recheck_all = 5ms});
+  publisher_->Publish({Role::kReplica, 8, {"pg-1"}, ""});
+  ASSERT_TRUE(world_->Wait([&] { return !world_->events.empty(); }));
+  const auto problem_after_reads = [&](bool down) {
+    world_->Do([&] {
+      world_->down = down;
+      world_->reads = 0;
+    });
+    EXPECT_TRUE(world_->Wait([&] { return world_->reads > 3; }));
+    return publisher_->Problem();
+  };
+  EXPECT_THAT(problem_after_reads(true), HasSubstr("cannot be read back"));
+  EXPECT_EQ(problem_after_reads(false), "");
+}
+
 TEST_F(Publisher, AReplicaDropsALabelPrimaryThatCameLate) {
   Make({.self = "", .recheck_after = 5ms, .recheck_all = 5ms, .repair_after = 1ms});
   publisher_->Publish({Role::kReplica, 8, {"pg-1"}, ""});
