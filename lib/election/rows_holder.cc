@@ -105,6 +105,7 @@ void ActReplicaWritable(Context& c) {
 
 bool MayWrite(const Context& c) {
   const State& s = c.s;
+  if (s.store_failures > 0 && c.now < s.next_renew) return false;  // every write shares the renewal's backoff
   return StoreIdle(s) && (Permitted(s, c.now) || s.phase == Phase::kProbation) && !s.must_read && ViewMine(s);
 }
 

@@ -89,6 +89,18 @@ TEST(Follow, AFailedReadIsRepeatedThoughTheWatchRecoversFirst) {
   EXPECT_EQ(r.state.store.id, 0U);
 }
 
+TEST(Holder, AChangeOfTheRecordThatFailsAtOnceWaitsForTheBackoff) {
+  AdminAsked pause;
+  pause.id = "1";
+  Result r = Step(MakePrimary(Durability::kAsync, std::nullopt), pause, kNow);
+  ASSERT_NE(r.state.store.id, 0U);
+  const StoreDone refused{r.state.store.id, StoreOp::kUpdate, StoreOutcome::kUnknown, "", std::nullopt, ""};
+  r = Step(std::move(r.state), refused, kNow);
+  EXPECT_EQ(r.state.store.id, 0U);
+  const MonoTime retry = kNow + r.state.set->retry;
+  EXPECT_NE(Step(std::move(r.state), Tick{}, retry).state.store.id, 0U);
+}
+
 // `mainstay forget c`, done by the primary.
 TEST(Follow, AReplicaAlsoDropsAForgottenPeer) {
   State s = Follower();
