@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <cerrno>
 #include <utility>
 
 #include "agent/config/shared.h"
@@ -19,7 +20,7 @@ ConfigWatch::ConfigWatch(const std::vector<std::string>& files) { Watch(files); 
 
 ConfigWatch::Mark ConfigWatch::Now(const std::string& file) {
   struct stat st = {};
-  if (stat(file.c_str(), &st) != 0) return {};
+  if (stat(file.c_str(), &st) != 0) return {.error = errno};
   return {st.st_dev, st.st_ino, st.st_size, st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec};
 }
 

@@ -40,6 +40,7 @@ class ConfigWatch {
   struct Mark {
     uint64_t device = 0, inode = 0;  // inode 0: not there
     int64_t size = 0, changed = 0;   // ctime, so that a change of permissions counts, too
+    int error = 0;                   // of stat: an optional file may be missing, but not out of reach
     friend bool operator==(const Mark&, const Mark&) = default;
     bool SameFile(const Mark& other) const { return device == other.device && inode == other.inode; }
   };

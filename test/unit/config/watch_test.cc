@@ -62,6 +62,17 @@ TEST_F(ConfigWatchTest, OneThatIsGoneIsNoChangeUntilItIsBack) {
   EXPECT_FALSE(watch.Poll());
 }
 
+// An optional file is an error while its folder cannot be searched, and none once it is known to be missing.
+TEST_F(ConfigWatchTest, AFolderThatRecoversIsReportedThoughItLacksTheFile) {
+  const std::string folder = dir_ + "/settings";
+  ASSERT_EQ(symlink(folder.c_str(), folder.c_str()), 0);  // a loop, which stops root too
+  ConfigWatch watch({folder + "/shared"});
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(watch.Poll());
+  ASSERT_EQ(unlink(folder.c_str()), 0);
+  EXPECT_TRUE(watch.Poll());
+  EXPECT_FALSE(watch.Poll());
+}
+
 TEST_F(ConfigWatchTest, AMissingFileIsReportedOnce) {
   ConfigWatch watch({file_});
   unlink(file_.c_str());
