@@ -1,5 +1,7 @@
 #!/usr/bin/python3
 """Commands that an administrator sends past Mainstay: what it needs is mended, and the rest is named in `status`."""
+import functools
+
 from base import BOUND, main
 from redis_case import RedisCase
 from redis_harness import RedisCluster
@@ -17,6 +19,14 @@ def root(member, *words):
         return session(*words)
     finally:
         session.close()
+
+
+def was_cut(session, commands):
+    try:
+        session.all(*commands)
+    except OSError:
+        return True
+    return False
 
 
 class ByHand(RedisCase):
@@ -99,6 +109,29 @@ class ByHand(RedisCase):
         self.assertIsNone(reader("GET", "x"))
         self.replicates(p, "uncut")
         self.assertEqual(p.info("stats")["sync_partial_ok"], links, "the link to the primary was cut")
+
+    def session(self, member):
+        session = Resp(member.pg_port)
+        self.addCleanup(session.close)
+        return session
+
+    def test_transactions_and_scripts_are_cut_only_when_one_was_refused(self):
+        replica = self.others(self.c.primary())[0]
+        read, write = ("EVAL", "return redis.call('GET', 'x')", 0), ("EVAL", "return redis.call('SET', 'x', 1)", 0)
+        readers = [(self.session(replica), commands) for commands in ([("MULTI",), ("GET", "x"), ("EXEC",)], [read])]
+        writer = self.session(replica)
+        self.assertFalse(any(was_cut(*reader) for reader in readers))
+        self.c.wait("the writer is cut", lambda: was_cut(writer, [("SET", "x", 1)]), BOUND)
+        self.assertFalse(any(was_cut(*reader) for reader in readers))
+        for commands in ([("MULTI",), ("SET", "x", 1), ("EXEC",)], [write], [("MULTI",), write, ("EXEC",)]):
+            self.c.wait(f"who sends {commands} is cut", functools.partial(was_cut, self.session(replica), commands), BOUND)
+
+    def test_a_former_primary_cuts_those_who_read_after_each_write(self):
+        old = self.c.primary()
+        old.ctl("switchover")
+        self.assertIsNot(self.c.wait_ready(BOUND), old)
+        writer = self.session(old)
+        self.c.wait("the writer is cut", lambda: was_cut(writer, [("SET", "x", 1), ("GET", "x")]), BOUND)
 
 
 if __name__ == "__main__":

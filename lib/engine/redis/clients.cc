@@ -2,20 +2,27 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
-#include "lib/engine/redis/info/client_list.h"
 
 namespace mainstay::engine::redis {
 namespace {
 
-// Commands that may write through the commands that they run, or that only follow a write.
-bool ImpliesWrite(const std::string& command) {
-  for (const char* one : {"exec", "eval", "evalsha", "fcall", "wait", "waitaof"})
-    if (command == one) return true;
-  return false;
+// How long refused writes go unexplained before all sessions that lived through that time are suspected.
+constexpr Duration kPatience = std::chrono::seconds(2);
+
+bool RunsScript(absl::string_view command) {
+  return command == "eval" || command == "evalsha" || command == "fcall";
+}
+
+int64_t CountIn(const InfoLine& line, absl::string_view field) {
+  int64_t count = 0;
+  return absl::SimpleAtoi(InfoField(line.value, field).value_or(""), &count) ? count : 0;
 }
 
 // Whether an entry of COMMAND INFO (name, arity, flags, ...) has the flag "write".
@@ -60,6 +67,43 @@ absl::StatusOr<int64_t> Clients::CutNewcomers(MonoTime deadline) {
   return CutSessions(ids, deadline);
 }
 
+// Commands that are no writes but stand for one. Readers use transactions and scripts too, so these count only
+// if one has failed since the last call.
+absl::StatusOr<std::set<std::string>> Clients::IndirectWrites(MonoTime deadline) {
+  int64_t scripts = 0;
+  int64_t transactions = 0;
+  const auto count = [&](const InfoLine& line) {
+    if (line.key == "errorstat_EXECABORT") transactions = CountIn(line, "count");
+    if (RunsScript(absl::StripPrefix(line.key, "cmdstat_")))
+      scripts += CountIn(line, "failed_calls") + CountIn(line, "rejected_calls");
+  };
+  for (const char* section : {"commandstats", "errorstats"}) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Reply stats, server_.Ask({"INFO", section}, deadline));
+    MAINSTAY_RETURN_IF_ERROR(ForEachInfoLine(stats.text, count));
+  }
+  std::set<std::string> out = {"wait", "waitaof"};
+  if (std::exchange(failed_transactions_, transactions) != transactions) out.insert("exec");
+  if (std::exchange(failed_scripts_, scripts) != scripts) out.insert({"exec", "eval", "evalsha", "fcall"});
+  return out;
+}
+
+// Redis does not say whose write it refused, and a client may read after each. One that is stuck on a former
+// primary connected early, and is still there when the refusals go on.
+std::vector<int64_t> Clients::Suspects(const std::vector<ClientSession>& sessions) {
+  const std::optional<MonoTime> until = former_primary_.misrouted_until();
+  if (!until) return {};
+  const MonoTime now = BootClock().Now();
+  const MonoTime since = unexplained_since_ = std::min(unexplained_since_, now);
+  if (now - since < kPatience) return {};
+  unexplained_since_ = MonoTime::Never();
+  const auto age = std::chrono::floor<std::chrono::seconds>(now - std::min(since, *until));
+  const auto active = std::chrono::ceil<std::chrono::seconds>(now - probed_at_);
+  std::vector<int64_t> ids;
+  for (const ClientSession& session : sessions)
+    if (MayHaveWritten(session, age.count(), active.count())) ids.push_back(session.id);
+  return ids;
+}
+
 // Disconnects clients whose last command was a write: they took this replica for the primary.
 absl::Status Clients::CutWriters(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Reply list, server_.Ask({"CLIENT", "LIST"}, deadline));
@@ -71,24 +115,16 @@ absl::Status Clients::CutWriters(MonoTime deadline) {
   Command ask = {"COMMAND", "INFO"};
   ask.insert(ask.end(), commands.begin(), commands.end());
   MAINSTAY_ASSIGN_OR_RETURN(const Reply flags, server_.Ask(ask, deadline));
-  std::set<std::string> writing;
+  MAINSTAY_ASSIGN_OR_RETURN(std::set<std::string> writing, IndirectWrites(deadline));
   size_t i = 0;
   for (const std::string& command : commands) {
-    if (ImpliesWrite(command) || (i < flags.items.size() && Writes(flags.items[i]))) writing.insert(command);
+    if (i < flags.items.size() && Writes(flags.items[i])) writing.insert(command);
     ++i;
   }
   std::vector<int64_t> ids;
   for (const ClientSession& session : sessions)
     if (IsApplication(session) && writing.count(session.command) > 0) ids.push_back(session.id);
-  // Redis does not say whose write it refused, and a pipeline may end with a read.
-  if (const auto until = former_primary_.misrouted_until(); until && ids.empty()) {
-    const MonoTime now = BootClock().Now();
-    const auto seconds = [](Duration d) { return std::chrono::ceil<std::chrono::seconds>(d).count(); };
-    for (const ClientSession& session : sessions)
-      if (MayHaveWritten(session, seconds(now - *until), seconds(now - probed_at_)))
-        ids.push_back(session.id);
-  }
-  return CutSessions(ids, deadline).status();
+  return CutSessions(ids.empty() ? Suspects(sessions) : ids, deadline).status();
 }
 
 // Runs after each probe of a replica. A client with an ordinary connection pool would otherwise stay
@@ -103,8 +139,8 @@ void Clients::SendAway(const Info& info, const Reply& written, MonoTime deadline
   const bool more = refused > refused_writes_;
   refused_writes_ = refused + (written.ErrorCode() == "READONLY" ? 1 : 0);  // the probe's own, after its INFO
   absl::Status status;
-  if (MayBeMisrouted()) {
-    const absl::StatusOr<int64_t> cut = CutNewcomers(deadline);
+  if (former_primary_.active()) {
+    const absl::StatusOr<int64_t> cut = MayBeMisrouted() ? CutNewcomers(deadline) : 0;
     status = cut.status();
     if (cut.ok()) former_primary_.RecordProbe(*cut, info.replication->link_up, BootClock().Now());
   }

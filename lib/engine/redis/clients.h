@@ -4,9 +4,12 @@
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_CLIENTS_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_CLIENTS_H_
 
+#include <set>
+#include <string>
 #include <vector>
 
 #include "lib/engine/common/former_primary.h"
+#include "lib/engine/redis/info/client_list.h"
 #include "lib/engine/redis/server.h"
 
 namespace mainstay::engine::redis {
@@ -24,6 +27,8 @@ class Clients {
  private:
   absl::StatusOr<int64_t> CutSessions(const std::vector<int64_t>& ids, MonoTime deadline);
   absl::StatusOr<int64_t> CutNewcomers(MonoTime deadline);
+  absl::StatusOr<std::set<std::string>> IndirectWrites(MonoTime deadline);
+  std::vector<int64_t> Suspects(const std::vector<ClientSession>& sessions);
   absl::Status CutWriters(MonoTime deadline);
 
   const Options& options_;
@@ -31,6 +36,9 @@ class Clients {
 
   FormerPrimary former_primary_;
   int64_t refused_writes_ = 0;  // the server's count of READONLY errors after the last probe
+  int64_t failed_transactions_ = 0, failed_scripts_ = 0;
+  MonoTime unexplained_since_ =
+      MonoTime::Never();  // a write was refused, and no session looked like a writer
   MonoTime probed_at_ = BootClock().Now();
 };
 

@@ -49,9 +49,9 @@ TEST(ClientList, OnlyOldAndActiveSessionsMayHideAWrite) {
                        "id=2 addr=10.0.0.1:2 age=59 idle=0 flags=N cmd=get user=app\n"
                        "id=3 addr=10.0.0.1:3 age=90 idle=2 flags=N cmd=get user=app\n"
                        "id=4 addr=10.0.0.1:4 age=90 idle=0 flags=P cmd=psubscribe user=app\n"
-                       "id=5 addr=127.0.0.1:5 age=90 idle=0 flags=N cmd=info user=exporter\n"))
+                       "id=5 addr=127.0.0.1:5 age=90 idle=0 flags=N cmd=get user=app\n"))
     if (MayHaveWritten(session, 60, 1)) suspects.push_back(session.id);
-  EXPECT_EQ(suspects, std::vector<int64_t>{1});
+  EXPECT_EQ(suspects, (std::vector<int64_t>{1, 5}));
 }
 
 TEST(FormerPrimary, RemembersHowLongClientsMayHaveBeenMisrouted) {

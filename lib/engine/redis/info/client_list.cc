@@ -46,7 +46,7 @@ bool IsForeign(const ClientSession& session) { return session.remote && IsApplic
 
 bool MayHaveWritten(const ClientSession& session, int64_t age_s, int64_t active_s) {
   // Receiving a message also ends a subscriber's idle time.
-  return IsForeign(session) && session.age_s >= age_s && session.idle_s <= active_s &&
+  return IsApplication(session) && session.age_s >= age_s && session.idle_s <= active_s &&
          !absl::EndsWith(session.command, "subscribe");
 }
 

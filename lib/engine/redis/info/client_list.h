@@ -27,7 +27,8 @@ std::vector<ClientSession> ParseClientList(absl::string_view text);
 bool IsApplication(const ClientSession& session);
 // Whether it is an application on another machine.
 bool IsForeign(const ClientSession& session);
-// Whether it is a foreign session, at least `age_s` old, that sent commands in the last `active_s` seconds.
+// Whether it is an application, at least `age_s` old, that sent commands in the last `active_s` seconds.
+// A local one counts, because a proxy may run beside the server.
 bool MayHaveWritten(const ClientSession& session, int64_t age_s, int64_t active_s);
 
 }  // namespace mainstay::engine::redis
