@@ -111,10 +111,12 @@ struct LabelPublisher::Shared {
 
   void Recheck(std::unique_lock<std::mutex>& lock, MonoTime now) {
     const bool primary = role == election::Role::kPrimary;
-    next_check = now + (primary ? options.recheck_after : options.recheck_all);
+    next_check = now + options.recheck_after;
     if (!said || !label || label != rest || repair_at != MonoTime::Never()) return;
-    const bool full = primary && now >= next_full_check;
-    std::vector<std::string> pods = full ? others : std::vector<std::string>();
+    const bool full = now >= next_full_check;
+    const std::optional<std::string> mounted = api->MountedRole();  // in memory, so it does not block
+    if (!full && failed_checks == 0 && (!mounted || (*mounted == kPrimary) == primary)) return;
+    std::vector<std::string> pods = full && primary ? others : std::vector<std::string>();
     pods.insert(pods.begin(), options.self);
     wrong.clear();
     for (const uint64_t before = updates; const std::string& pod : pods) {
@@ -127,7 +129,6 @@ struct LabelPublisher::Shared {
       if (gone) continue;
       if (!found.ok()) {
         check_problem = "the pod's label cannot be read back (" + std::string(found.status().message()) + ")";
-        next_check = now + options.recheck_after;
         Log(LogLevel::kWarn, "kubernetes", "a pod's role label could not be checked",
             {{"error", found.status()}});
         return;
@@ -140,7 +141,7 @@ struct LabelPublisher::Shared {
     }
     if (!full) return;
     next_full_check = now + options.recheck_all;
-    unpin = options.pins_service;
+    if (primary) unpin = options.pins_service;
   }
 
   absl::Status RemoveRoleLabel(std::unique_lock<std::mutex>& lock, const std::string& pod) {

@@ -15,7 +15,8 @@
 //
 // Rechecks find a label `primary` that a late request or a person has set or removed. They only read, because
 // a write from a node that is cut off may arrive when it has a successor. The repair waits a moment, in which a
-// primary that was cut off or frozen learns that it was replaced.
+// primary that was cut off or frozen learns that it was replaced. To spare the API server, they are rare unless
+// the kubelet's file of the pod's labels disagrees with the role.
 //
 // Bounds: each API call 2 s; a failed one is retried forever, after 0.2 s to 5 s; at most 16 Events are
 // queued, each tried three times.
@@ -46,8 +47,8 @@ class LabelPublisher : public RolePublisher, public Part {
     Duration retry_most = std::chrono::seconds(5);
     Duration undo = std::chrono::seconds(15);  // revert an Opening that no Publish follows
     Duration leave = std::chrono::seconds(3);  // time for the next primary to remove our `primary` label
-    Duration recheck_after = std::chrono::seconds(10);  // the first recheck; the primary's of its own label
-    Duration recheck_all = std::chrono::minutes(1);     // all other rechecks
+    Duration recheck_after = std::chrono::seconds(10);  // the first recheck, and each look at the file
+    Duration recheck_all = std::chrono::minutes(10);    // rechecks that the file gives no cause for
     Duration repair_after = std::chrono::seconds(3);
     Duration pin_timeout = std::chrono::milliseconds(500);  // the labels wait for the pin no longer
     Duration pin_lead = std::chrono::milliseconds(200);  // for the pin to reach kube-proxy before the labels

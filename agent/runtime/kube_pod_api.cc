@@ -2,6 +2,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "lib/base/file.h"
 #include "lib/base/wall_clock.h"
 #include "lib/kube/client.h"
 
@@ -9,6 +12,7 @@ namespace mainstay::agent {
 namespace {
 
 constexpr char kPodNameLabel[] = "statefulset.kubernetes.io/pod-name";
+constexpr size_t kMaxLabelsBytes = 1 << 16;
 
 // A label's key as the last part of a JSON pointer.
 std::string Escaped(const std::string& key) { return absl::StrReplaceAll(key, {{"~", "~0"}, {"/", "~1"}}); }
@@ -42,6 +46,15 @@ absl::StatusOr<std::string> KubePodApi::GetRole(const std::string& pod, MonoTime
   if (pod == options_.pod && !labelled_uid_.empty() && kube::MetaText(*result.object, "uid") != labelled_uid_)
     return absl::NotFoundError(absl::StrCat("the pod ", pod, " was replaced"));
   return kube::TextAt(*result.object, "metadata", "labels", options_.role_label);
+}
+
+std::optional<std::string> KubePodApi::MountedRole() {
+  const absl::StatusOr<std::string> text = ReadFile(options_.labels_file, kMaxLabelsBytes);
+  if (!text.ok()) return std::nullopt;
+  const std::string start = options_.role_label + "=\"";
+  for (absl::string_view line : absl::StrSplit(*text, '\n'))
+    if (absl::ConsumePrefix(&line, start)) return std::string(absl::StripSuffix(line, "\""));
+  return "";
 }
 
 absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role, MonoTime deadline) {

@@ -22,14 +22,16 @@ class KubePodApi : public PodApi {
  public:
   struct Options {
     std::string ns;
-    std::string pod;         // own
-    std::string uid;         // own; Events name it
-    std::string role_label;  // "mainstay.io/role"
-    std::string service;     // of the primary
+    std::string pod;                                                                   // own
+    std::string uid;                                                                   // own; Events name it
+    std::string role_label;                                                            // "mainstay.io/role"
+    std::string service;                                                               // of the primary
+    std::string labels_file = "/var/run/secrets/kubernetes.io/serviceaccount/labels";  // by the downward API
   };
   KubePodApi(kube::Client* client, Options options) : client_(client), options_(std::move(options)) {}
 
   absl::StatusOr<std::string> GetRole(const std::string& pod, MonoTime deadline) override;
+  std::optional<std::string> MountedRole() override;
   absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) override;
   absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) override;
   absl::Status PinService(MonoTime deadline) override;

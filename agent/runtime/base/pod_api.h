@@ -4,6 +4,7 @@
 #ifndef MAINSTAY_AGENT_RUNTIME_BASE_POD_API_H_
 #define MAINSTAY_AGENT_RUNTIME_BASE_POD_API_H_
 
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -25,6 +26,8 @@ class PodApi {
   virtual ~PodApi() = default;
   // The role label's value, or "". NotFound: the pod is gone, or another pod has the own one's name by now.
   virtual absl::StatusOr<std::string> GetRole(const std::string& pod, MonoTime deadline) = 0;
+  // The own pod's, as the kubelet last wrote it to a file. It costs no request. Nothing: there is no such file.
+  virtual std::optional<std::string> MountedRole() = 0;
   // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone.
   virtual absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
   // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.

@@ -144,7 +144,10 @@ The agent's configuration as YAML, the parts that all engines share. Dict: root,
     sources:
       - serviceAccountToken: {path: token, expirationSeconds: {{ int .Values.mainstay.tokenExpirationSeconds }}}
       - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
-      - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+      - downwardAPI:
+          items:
+            - {path: namespace, fieldRef: {fieldPath: metadata.namespace}}
+            - {path: labels, fieldRef: {fieldPath: metadata.labels}}
 - name: mainstay-run
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
 - name: mainstay-admin

@@ -32,8 +32,8 @@ struct World {
   std::string pinned;     // the pod that the Service selects by name
   bool forbid_once_pinned = false;
   Duration grace{};
-  int reads = 0;
-  bool hangs = false;  // removals get no answer
+  int reads = 0, looks = 0;  // at the API server, and at the file
+  bool hangs = false;        // removals get no answer
 
   template <typename Change>
   void Do(Change change) {
@@ -57,6 +57,12 @@ class FakePods : public PodApi {
     world_->changed.notify_all();
     if (world_->down) return Refusal();
     return world_->labels[pod];
+  }
+  std::optional<std::string> MountedRole() override {
+    std::lock_guard<std::mutex> lock(world_->mutex);
+    ++world_->looks;
+    world_->changed.notify_all();
+    return world_->labels["pg-0"];
   }
   absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime) override {
     std::lock_guard<std::mutex> lock(world_->mutex);
@@ -382,6 +388,17 @@ TEST_F(Publisher, ALabelThatCannotBeReadIsAProblemUntilItCan) {
   };
   EXPECT_THAT(problem_after_reads(true), HasSubstr("cannot be read back"));
   EXPECT_EQ(problem_after_reads(false), "");
+}
+
+TEST_F(Publisher, ALostLabelIsFoundWithoutPollingTheApiServer) {
+  Make({.self = "", .recheck_after = 5ms, .repair_after = 1ms});
+  publisher_->Publish({Role::kPrimary, 7, {"pg-1"}, ""});
+  ASSERT_TRUE(world_->Wait([&] { return world_->looks > 5; }));
+  world_->Do([&] {
+    EXPECT_EQ(world_->reads, 2) << "each pod once, after the change of role";
+    world_->labels["pg-0"].clear();
+  });
+  EXPECT_TRUE(world_->Wait([&] { return Label("pg-0") == "primary"; }));
 }
 
 TEST_F(Publisher, AReplicaDropsALabelPrimaryThatCameLate) {

@@ -1,6 +1,10 @@
 // The label of another member's pod and the primary's Service, against a server that answers as told.
 #include "agent/runtime/kube_pod_api.h"
 
+#include <unistd.h>
+
+#include <fstream>
+
 #include "test/unit/kube/client_test.h"
 
 namespace mainstay::kube {
@@ -38,6 +42,19 @@ TEST_F(PodApi, AnAgentThatOutlivedItsPodDoesNotTakeTheNewPodsLabelForItsOwn) {
   ASSERT_TRUE(api.SetRole("pg-0", "replica", In(5s)).ok());
   EXPECT_TRUE(absl::IsNotFound(api.GetRole("pg-0", In(5s)).status()));
   EXPECT_EQ(api.GetRole("pg-1", In(5s)).value_or(""), "primary");
+}
+
+TEST(MountedRole, IsReadFromTheKubeletsFile) {
+  agent::KubePodApi::Options options;
+  options.role_label = "role";
+  options.labels_file = ::testing::TempDir() + "labels-" + std::to_string(getpid());
+  agent::KubePodApi api(nullptr, options);
+  std::ofstream(options.labels_file) << "my-role=\"cache\"\nrole=\"primary\"";
+  EXPECT_EQ(api.MountedRole(), "primary");
+  std::ofstream(options.labels_file) << "roles=\"primary\"";
+  EXPECT_EQ(api.MountedRole(), "");
+  ASSERT_EQ(unlink(options.labels_file.c_str()), 0);
+  EXPECT_EQ(api.MountedRole(), std::nullopt);
 }
 
 TEST_F(PodApi, ARefusedLabelRemovalIsAnError) {
