@@ -271,7 +271,6 @@ void Shim::SampleCpu(int64_t now) {
   constexpr int64_t kShortest = 100 * kMilli;
   constexpr int64_t kLeastShare = 50;  // 2 %: more than background threads use, less than a throttled server
   const bool same = cpu_.starts == db_.starts && db_.pid != 0;
-  if (same && now - cpu_.at < kShortest) return;
   clockid_t clock = 0;
   timespec spent{};
   if (db_.pid == 0 || clock_getcpuclockid(db_.pid, &clock) != 0 || clock_gettime(clock, &spent) != 0) {
@@ -279,7 +278,10 @@ void Shim::SampleCpu(int64_t now) {
     return;
   }
   const int64_t used = spent.tv_sec * kSecond + spent.tv_nsec;
-  cpu_ = {db_.starts, now, used, same && used - cpu_.used >= (now - cpu_.at) / kLeastShare};
+  // Start at the last request if that is long enough ago, so that work before a silent probe does not count.
+  const CpuSample from = now - cpu_asked_.at >= kShortest ? cpu_asked_ : cpu_;
+  cpu_asked_ = {db_.starts, now, used, same && used - from.used >= (now - from.at) / kLeastShare};
+  if (!same || now - from.at >= kShortest) cpu_ = cpu_asked_;
 }
 
 void Shim::FillState(wire::State* out) const {

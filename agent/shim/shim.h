@@ -163,7 +163,8 @@ class Shim {
     int64_t at = 0, used = 0;
     bool computing = false;
   };
-  CpuSample cpu_;  // of the database's main process
+  CpuSample cpu_;        // of the database's main process
+  CpuSample cpu_asked_;  // at the last request, which may have come too soon for a verdict
 
   Deadline deadline_{0};
   bool fencing_ = false;
