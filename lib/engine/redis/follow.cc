@@ -1,7 +1,4 @@
 // Replication: makes the server a replica of one epoch's primary, and waits for the partial or full resync.
-#include <signal.h>
-#include <sys/wait.h>
-
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
@@ -9,16 +6,6 @@
 #include "lib/engine/redis/engine.h"
 
 namespace mainstay::engine::redis {
-namespace {
-
-// Whether the server failed by itself. A SIGKILL, such as the OOM killer's, says nothing about its files.
-bool EndedByItself(const shim::State& state) {
-  const std::optional<shim::Exited>& exit = state.last_exit;
-  if (!exit.has_value() || exit->starts != state.starts || exit->cause != shim::Cause::kUnasked) return false;
-  return !exit->clean() && !(WIFSIGNALED(exit->wait_status) && WTERMSIG(exit->wait_status) == SIGKILL);
-}
-
-}  // namespace
 
 absl::Status RedisEngine::Attach(const Target& target, MonoTime deadline) {
   if (!upkeep_.reviewed()) MAINSTAY_RETURN_IF_ERROR(users_.Apply(deadline));  // ends WhileLoading()'s rules

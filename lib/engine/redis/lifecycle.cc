@@ -34,6 +34,8 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
     MAINSTAY_RETURN_IF_ERROR(settings_.Validate(deadline));
     started = StartOnce(tries == 0, deadline);
     if (!absl::IsInternal(started) || server_.answered()) break;
+    MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+    if (!EndedByItself(state)) break;
     MAINSTAY_RETURN_IF_ERROR(position_.CheckWriter(settings_.program_version()));
     if (options_.last_error)  // give its last log lines time to arrive
       MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(100), deadline));

@@ -1,6 +1,9 @@
 #include "lib/engine/redis/server.h"
 
+#include <sys/wait.h>
+
 #include <algorithm>
+#include <csignal>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -129,6 +132,12 @@ absl::Status Server::Disarm(election::Epoch epoch, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.armed.has_value() || state.armed->epoch > epoch) return absl::OkStatus();
   return shim_.Disarm(state.armed->epoch, deadline);
+}
+
+bool EndedByItself(const shim::State& state) {
+  const std::optional<shim::Exited>& exit = state.last_exit;
+  if (!exit.has_value() || exit->starts != state.starts || exit->cause != shim::Cause::kUnasked) return false;
+  return !exit->clean() && !(WIFSIGNALED(exit->wait_status) && WTERMSIG(exit->wait_status) == SIGKILL);
 }
 
 }  // namespace mainstay::engine::redis

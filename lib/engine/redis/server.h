@@ -54,6 +54,10 @@ class Server {
   bool answered_ = false;
 };
 
+// Whether the server failed by itself. A SIGKILL, such as the OOM killer's, says nothing about its files or
+// its settings.
+bool EndedByItself(const shim::State& state);
+
 }  // namespace mainstay::engine::redis
 
 #endif  // MAINSTAY_LIB_ENGINE_REDIS_SERVER_H_
