@@ -60,9 +60,9 @@ class Tour:
         confirmed = self.load.account()["confirmed"]
         wait("messages are confirmed", lambda: self.load.account()["confirmed"] > confirmed + 20, 60)
         end = time.monotonic() + 30  # what is on its way is not lost yet
-        while self.load.account()["lost_count"] and time.monotonic() < end:
+        while (account := self.load.account())["lost_count"] and time.monotonic() < end:
             time.sleep(0.5)
-        account, said = self.load.account(), [line for line in self.news() if line["reason"] in rows]
+        said = [line for line in self.news() if line["reason"] in rows]
         leader = self.agents.leader()
         return {"step": name, "outage_s": account["longest_gap"], "confirmed": account["confirmed"], "lost": account["lost_count"],
                 "whole_s": round(whole, 1), "leader": leader.name if leader else "", "why": said[-1]["msg"] if said else "no maintenance was needed"}

@@ -265,13 +265,13 @@ class Agent(unittest.TestCase):
 
     def test_21_a_killed_node_is_started_again(self):
         b = self.beside
-        pid = b.beam()
+        pid, before = b.beam(), len(b.lines())
         os.kill(pid, signal.SIGKILL)
         b.wait_state("dead", "starting", timeout=10)
         self.running()
         self.assertNotEqual(b.beam(), pid)
         exits = b.lines(action="database.exit")
-        self.assertIn("signal 9", exits[-1]["msg"])
+        self.assertIn("signal 9", exits[-1]["msg"], "\n".join(line["msg"] for line in b.lines()[before:]))
         self.until("a message made its round", lambda: b.metrics()["mainstay_rabbitmq_probe_state"].value(state="ok") == 1, 40)
 
     @unittest.skipIf(procs.unoptimised(), "the budgets are those of the shipped build: ./dev test release")
@@ -303,7 +303,7 @@ class Configuration(unittest.TestCase):
     """What is refused, before anything starts."""
 
     def check(self, overrides):
-        config = {"cluster": "shop", "name": "a", "engine": "rabbitmq", "election": {"lock": "file", "path": "/tmp/x"}, "shim": {"socket": "/tmp/s"},
+        config = {"cluster": "shop", "name": "a", "engine": "rabbitmq", "election": {"lock": "file", "path": "/v/lock"}, "shim": {"socket": "/v/shim"},
                   "rabbitmq": {"data_dir": "/v/mnesia", "node": "rabbit@a", "cookie_file": "/v/cookie"}}
         config["rabbitmq"].update(overrides)
         with tempfile.NamedTemporaryFile("w", suffix=".yaml") as f:
