@@ -18,8 +18,8 @@ void CheckRestore(const v1::AgentConfig& m, const AddProblem& add) {
   if (!r.identity().empty())
     CheckAbsolute("restore.identity", r.identity(), "the file of the private key", add);
   if (r.cluster().empty()) return;
-  if (!EngineOf(m).has_backups)
-    return add("restore.cluster", r.cluster(), "is for PostgreSQL only", "remove it");
+  if (!EngineOf(m).has_server)
+    return add("restore.cluster", r.cluster(), "needs an engine with data", "remove it");
   const std::string& url = r.url().empty() ? m.backup().url() : r.url();
   const absl::Status good =
       store::OpenObjectStore({url, r.url().empty() ? m.backup().credentials() : r.credentials(), ""})
@@ -56,7 +56,7 @@ void CheckBackup(const v1::AgentConfig& m, const AddProblem& add) {
   }
   if (!b.ca().empty()) CheckAbsolute("backup.ca", b.ca(), "the authorities' file", add);
   if (b.url().empty()) return;
-  if (!EngineOf(m).has_backups) return add("backup.url", b.url(), "is for PostgreSQL only", "remove it");
+  if (!EngineOf(m).has_server) return add("backup.url", b.url(), "needs an engine with data", "remove it");
   // Leave out the CA file: it may exist only on the member's machine.
   const absl::Status good =
       store::OpenObjectStore({.url = b.url(), .credentials_dir = b.credentials()}).status();
