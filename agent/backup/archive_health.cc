@@ -17,6 +17,11 @@ std::string MegaBytes(uint64_t bytes) { return absl::StrCat((bytes + (1 << 20) -
 
 uint64_t Behind(const rpc::ArchiveView& a) { return a.flushed - std::min(a.flushed, a.stored); }
 
+const char* Archived(const rpc::ArchiveView& a) {
+  if (a.snapshots_only) return "Snapshots are archived";
+  return a.of_stream ? "The stream is archived" : "WAL is archived";
+}
+
 std::string Gap(const rpc::ArchiveView& a) {
   return absl::StrCat(a.gap_from_ms == 0 ? "" : absl::StrCat("since ", FormatUtcSeconds(a.gap_from_ms), " "),
                       a.gap_to_ms == 0 ? "until the next base backup is complete"
@@ -71,14 +76,15 @@ std::vector<std::string> ArchiveWarnings(const rpc::ArchiveView& a, int64_t unix
   const uint64_t behind = Behind(a);
   if (!a.problem.empty()) {
     out.push_back(
-        absl::StrCat("WAL archiving ",
+        absl::StrCat(a.of_stream ? "Archiving the stream " : "WAL archiving ",
                      a.failing_ms == 0 ? "is failing" : "has failed since " + FormatUtcSeconds(a.failing_ms),
                      " (", MegaBytes(behind), " pending): ", a.problem,
                      ". The agent keeps retrying; the database stays online."));
   } else if (const int64_t since = rpc::BehindSince(a); since != 0 && unix_ms - since > kSlowMs) {
-    out.push_back(absl::StrCat(
-        "The archive is ", (unix_ms - since) / 60'000, " minutes and ", MegaBytes(behind), " behind: ",
-        a.where, " accepts WAL more slowly than it is written. Check the storage and the network."));
+    out.push_back(absl::StrCat("The archive is ", (unix_ms - since) / 60'000, " minutes and ",
+                               MegaBytes(behind), " behind: ", a.where, " accepts ",
+                               a.of_stream ? "the stream" : "WAL",
+                               " more slowly than it is written. Check the storage and the network."));
   }
   if (a.cap != 0 && behind > a.cap / 2) {
     out.push_back(
@@ -151,7 +157,7 @@ std::vector<ArchiveEvent> ArchiveWatch::Observe(const rpc::ArchiveView* now, int
                      absl::StrCat("A new archive begins, and what is written ", Gap(*now),
                                   " cannot be restored: ", now->gap)});
     } else {
-      out.push_back({"archive.begin", true, absl::StrCat("WAL is archived to ", now->where)});
+      out.push_back({"archive.begin", true, absl::StrCat(Archived(*now), " to ", now->where)});
     }
     archive_ = now->id;
     backup_ = now->backup;
@@ -162,7 +168,7 @@ std::vector<ArchiveEvent> ArchiveWatch::Observe(const rpc::ArchiveView* now, int
     out.push_back({"archive.store", false, ArchiveWarnings(*now, unix_ms).front()});
     reported_failing_ = true;
   } else if (reported_failing_ && now->problem.empty()) {
-    out.push_back({"archive.store", true, "WAL is archived again"});
+    out.push_back({"archive.store", true, absl::StrCat(Archived(*now), " again")});
     reported_failing_ = false;
   }
   if (now->backup_problem != backup_problem_ && !now->backup_problem.empty())

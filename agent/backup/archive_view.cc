@@ -31,13 +31,16 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->stored = archive.stored;
   out->flushed = archive.flushed;
   out->complete_ms = archive.complete_ms;
-  if (archive.uploaded_ms != 0) out->uploaded_ms = archive.uploaded_ms - backup::kAfterTargetMs;
+  out->of_stream = config.engine->has_stream;
+  out->snapshots_only = archive.snapshots_only;
+  if (archive.uploaded_ms != 0)
+    out->uploaded_ms = archive.uploaded_ms - (out->of_stream ? 0 : backup::kAfterTargetMs);
   out->idle = archive.idle;
   out->overwrites = archive.overwrites;
-  out->started_ms = archive.started_ms;
+  if (!archive.snapshots_only) out->started_ms = archive.started_ms;
   out->problem = archive.problem;
   out->failing_ms = archive.failing_ms;
-  out->cap = config.postgresql.slot_wal_cap_bytes;
+  if (!out->of_stream) out->cap = config.postgresql.slot_wal_cap_bytes;
   out->backup_interval = config.backup.interval;
   out->backing_up = backups.running;
   out->backup_problem = backups.problem;
@@ -50,7 +53,8 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   if (out->look_problem.empty() && BootClock().Now() >= backups.look_overdue_at)
     out->look_problem = "it answers too slowly";
   const backup::ArchiveSummary& known = backups.archive;
-  if (known.info.id != archive.archive) return out;  // the summary is of another archive, or unread
+  if (known.info.id != archive.archive || known.runs != archive.runs)
+    return out;  // it is outdated, or unread
   out->id = archive.archive;
   out->created_ms = known.info.created_ms;
   out->drill = MakeDrillView(backups.drills);
@@ -64,7 +68,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   }
   if (known.newest.id.empty()) return out;
   if (backups.new_tablespaces.empty()) {
-    out->since_ms = known.since_ms;
+    if (!archive.snapshots_only) out->since_ms = known.since_ms;
   } else {  // no range reaches the present
     out->gap = "a tablespace is in no base backup yet";
     out->gap_from_ms = known.newest.started_ms;
@@ -72,7 +76,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   }
   out->backup = known.newest.id;
   out->backup_ms = known.newest.ended_ms;
-  out->backup_took_ms = known.newest.ended_ms - known.newest.started_ms;
+  out->backup_took_ms = std::max(known.newest.ended_ms, known.newest.stored_ms) - known.newest.started_ms;
   out->backup_bytes = known.newest.bytes();
   out->backup_stored_bytes = known.newest.stored_bytes();
   return out;

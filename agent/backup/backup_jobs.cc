@@ -215,7 +215,7 @@ void BackupJobs::Shared::PollBackup(Job* job) {
   }
   const backup::ArchiveStatus archive = parts.archive();
   const std::string why = archive.problem.empty() ? "the archive has not begun yet"
-                                                  : absl::StrCat("WAL is not archived: ", archive.problem);
+                                                  : absl::StrCat("archiving fails: ", archive.problem);
   job->view.message = absl::StrCat("waiting: ", why);
   if (BootClock().Now() - job->since < kBeginPatience) return;
   parts.schedule->Cancel();

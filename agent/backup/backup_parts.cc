@@ -4,7 +4,10 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "agent/backup/archive_view.h"
+#include "agent/backup/stream_archive.h"
+#include "agent/backup/wal_archive.h"
 
 namespace mainstay::agent {
 namespace {
@@ -12,8 +15,13 @@ namespace {
 // Fits into what the chart's grace period leaves for the agent's own end.
 constexpr Duration kLastUploadTimeout = std::chrono::seconds(10);
 
-WalArchive::StatusSource SnapshotsOf(AgentApi* api) {
+Archiver::StatusSource SnapshotsOf(AgentApi* api) {
   return [api] { return api->Snapshot(); };
+}
+
+std::unique_ptr<Archiver> NewArchiver(const Config& config, AgentApi* api) {
+  if (config.engine->has_stream) return std::make_unique<StreamArchive>(config, SnapshotsOf(api));
+  return std::make_unique<WalArchive>(config, SnapshotsOf(api));
 }
 
 template <typename T>
@@ -40,12 +48,10 @@ std::vector<ArchiveEvent> EndedRestores(const std::vector<rpc::BackupJobView>& b
 BackupParts::BackupParts(const Config* config, std::shared_ptr<rpc::TlsFiles> tls, Driver* driver,
                          AgentApi* api)
     : config_(config),
-      archive_(*config, SnapshotsOf(api)),
-      schedule_(std::make_shared<BackupSchedule>(
-          *config, std::move(tls), SnapshotsOf(api),
-          BackupSchedule::Archive{[this] { return archive_.status(); }, [this] { archive_.CheckSoon(); }})),
+      archive_(NewArchiver(*config, api)),
+      schedule_(std::make_shared<BackupSchedule>(*config, std::move(tls), SnapshotsOf(api), archive_.get())),
       dumps_(std::make_shared<DumpSchedule>(*config, SnapshotsOf(api))),
-      jobs_(*config, {SnapshotsOf(api), [this] { return archive_.status(); }, schedule_.get()}) {
+      jobs_(*config, {SnapshotsOf(api), [this] { return archive_->status(); }, schedule_.get()}) {
   driver->SetBackups(this);
   api->SetBackups(this);
 }
@@ -61,7 +67,7 @@ BackupParts::~BackupParts() {
 void BackupParts::Start() {
   if (config_->backup.url.empty()) return;
   if (!std::exchange(started_, true)) {
-    archive_.Start();
+    archive_->Start();
     ScheduledJob::Start(schedule_, "backups");
     jobs_.Start();
   }
@@ -70,7 +76,7 @@ void BackupParts::Start() {
 }
 
 void BackupParts::Reconfigure() {
-  archive_.Configure(*config_);
+  archive_->Configure(*config_);
   schedule_->Configure(*config_);
   dumps_->Configure(*config_);
   jobs_.Configure(*config_);
@@ -79,7 +85,7 @@ void BackupParts::Reconfigure() {
 
 std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, bool writable, BackupReport* report) {
   BackupReport now;
-  if (started_) now.archive = MakeArchiveView(*config_, archive_.status(), schedule_->status());
+  if (started_) now.archive = MakeArchiveView(*config_, archive_->status(), schedule_->status());
   now.dumps = dumps_->view();
   now.jobs = jobs_.Jobs();
   if (now.archive != nullptr) {
@@ -87,7 +93,9 @@ std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, bool writable, B
     now.risks = ArchiveRisks(*now.archive, unix_ms);
     rpc::AddTopic(now.risks, now.archive->gap.empty() ? rpc::Topic::kBackup : rpc::Topic::kGap, &now.topics);
   } else if (writable && !config_->backup.url.empty()) {
-    now.risks = {"it is not known yet whether WAL is archived: the storage has not answered this primary"};
+    now.risks = {absl::StrCat("it is not known yet whether ",
+                              config_->engine->has_stream ? "the stream" : "WAL",
+                              " is archived: the storage has not answered this primary")};
     rpc::AddTopic(now.risks, rpc::Topic::kArchive, &now.topics);
   }
   if (now.dumps != nullptr) AppendAll(DumpWarnings(*now.dumps, unix_ms), &now.warnings);
@@ -103,8 +111,8 @@ bool BackupParts::Stop(Duration timeout) {
   bool all = jobs_.Stop(timeout);
   all = dumps_->Stop(timeout) && all;
   all = schedule_->Stop(timeout) && all;
-  if (last_upload_ && started_) archive_.StoreRest(kLastUploadTimeout);
-  return archive_.Stop(timeout) && all;
+  if (last_upload_ && started_) archive_->StoreRest(kLastUploadTimeout);
+  return archive_->Stop(timeout) && all;
 }
 
 }  // namespace mainstay::agent

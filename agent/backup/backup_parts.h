@@ -1,4 +1,4 @@
-// Owns the agent's parts for PostgreSQL's backups: WAL archiving, base backups, dumps and requested jobs. Their
+// Owns the agent's parts for backups: archiving, base backups, dumps and requested jobs. Their
 // threads start once the configuration asks for them, which may be at a reload.
 //
 //   BackupParts backups(&config, tls, driver, api);
@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "agent/backup/archive_health.h"
+#include "agent/backup/archiver.h"
 #include "agent/backup/backup_jobs.h"
 #include "agent/backup/backup_schedule.h"
 #include "agent/backup/dump_health.h"
 #include "agent/backup/dump_schedule.h"
-#include "agent/backup/wal_archive.h"
 #include "agent/config/config.h"
 #include "agent/driver/agent_api.h"
 #include "agent/driver/driver.h"
@@ -38,7 +38,7 @@ class BackupParts : public Part, public BackupControl {
 
   void Start() override;  // what the configuration needs and does not run yet
   void Reconfigure();     // after a reload
-  void Leave() override { archive_.Hurry(); }
+  void Leave() override { archive_->Hurry(); }
   // Stop then first stores the rest of the WAL; nothing may be changing the data directory.
   void AllowLastUpload() { last_upload_ = true; }
   bool Stop(Duration timeout) override;
@@ -52,7 +52,7 @@ class BackupParts : public Part, public BackupControl {
 
  private:
   const Config* const config_;
-  WalArchive archive_;
+  const std::unique_ptr<Archiver> archive_;
   const std::shared_ptr<BackupSchedule> schedule_;
   const std::shared_ptr<DumpSchedule> dumps_;
   BackupJobs jobs_;

@@ -21,6 +21,7 @@ constexpr Duration kBackupPollInterval = std::chrono::seconds(1);
 constexpr Duration kLookInterval = std::chrono::minutes(5);
 constexpr Duration kLookIntervalWhileExpiring = std::chrono::seconds(10);  // the range shrinks meanwhile
 constexpr Duration kStandbyTimeout = std::chrono::minutes(2);              // then back up the primary instead
+constexpr int kPromptHeals = 3;                      // so many holes in a row get a backup at once
 constexpr Duration kAvoid = std::chrono::hours(24);  // how long to avoid a member that failed
 
 // Such an error says nothing against the member that was read. `where`: ObjectStore::Describe().
@@ -32,9 +33,9 @@ bool NamesStorage(absl::string_view error, absl::string_view where) {
 }  // namespace
 
 BackupSchedule::BackupSchedule(const Config& initial, std::shared_ptr<rpc::TlsFiles> tls,
-                               StatusSource status_source, Archive archive)
+                               StatusSource status_source, Archiver* archive)
     : ScheduledJob("a base backup", kBackupPollInterval, initial, std::move(status_source)),
-      archive_(std::move(archive)),
+      archive_(archive),
       standby_(std::move(tls)) {}
 
 void BackupSchedule::PublishStatus(const BackupStatus& next) {
@@ -44,7 +45,7 @@ void BackupSchedule::PublishStatus(const BackupStatus& next) {
 
 absl::Status BackupSchedule::ReadStorage(const backup::ArchiveStatus& now, BackupStatus* next) {
   MAINSTAY_ASSIGN_OR_RETURN(store::ObjectStore* const storage, OpenStorage());
-  if (!survey_) survey_.emplace(storage, config().cluster);
+  if (!survey_) survey_ = archive_->NewSurvey(storage, config().cluster);
   const auto keep = std::chrono::duration_cast<std::chrono::milliseconds>(config().backup.keep);
   MAINSTAY_ASSIGN_OR_RETURN(const auto recipients, backup::ParseRecipients(config().backup.recipients));
   const absl::Status looked =
@@ -57,6 +58,10 @@ absl::Status BackupSchedule::ReadStorage(const backup::ArchiveStatus& now, Backu
   if (next->archive.info.system_id.empty()) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(storage, config().cluster, next->archive.info.system_id,
                                                  backup::kNoDeadlineOfItsOwn, &next->drills));
+  if (config().engine->has_stream) {
+    next->other_cluster = next->archive.other_cluster;
+    return absl::OkStatus();
+  }
   MAINSTAY_ASSIGN_OR_RETURN(
       next->other_cluster,
       backup::FindOtherCluster(storage, config().cluster, now.archive, backup::kNoDeadlineOfItsOwn));
@@ -69,15 +74,16 @@ void BackupSchedule::Look(const backup::ArchiveStatus& now) {
     next.look_overdue_at = BootClock().Now() + 3 * kLookInterval;
     PublishStatus(next);
   }
-  if (!next.archive.unfinished && next.look_problem.empty()) archive_.check_soon();
+  if (!next.archive.unfinished && next.look_problem.empty()) archive_->CheckSoon();
   const absl::Status read = ReadStorage(now, &next);
   if (absl::IsCancelled(read)) return;
   looked_at_ = BootClock().Now();
   if (read.ok()) {
     look_backoff_.Reset();
-    next_look_ = next.archive.unfinished ? looked_at_ : looked_at_ + kLookInterval;
+    const Duration interval = std::max(kLookInterval, next.archive.look_interval);
+    next_look_ = next.archive.unfinished ? looked_at_ : looked_at_ + interval;
     next.looked_ms = UnixMillis();
-    next.look_overdue_at = looked_at_ + 3 * kLookInterval;
+    next.look_overdue_at = looked_at_ + 3 * interval;
   } else {
     next_look_ = looked_at_ + look_backoff_.NextJitteredDelay();
     if (next.look_problem.empty())
@@ -100,7 +106,7 @@ absl::Status BackupSchedule::StartCopy(const std::string& archive_id) {
   // An increment might build on what is lost.
   const bool full = failures_ > 1 || !status_.archive.findings.empty() || !status_.new_tablespaces.empty();
   const rpc::BackupJobRequest order{archive_id, full, StorageHash(config())};
-  if (!source_.host.empty()) {
+  if (!source_.host.empty() && !config().engine->has_stream) {  // a snapshot is no files to read there
     const absl::Status asked = standby_.Start(source_.member, source_.agent_address, order);
     if (asked.ok()) return absl::OkStatus();
     Log(mainstay::LogLevel::kWarn, "backup",
@@ -240,6 +246,7 @@ bool BackupSchedule::IsDue() const {
     return false;
   if (status_.archive.need.cause == backup::BackupNeed::Cause::kUnknownKeys && !made_one_) return true;
   return now >= last_backup_at_ + config().backup.interval ||
+         (status_.archive.outgrown && status_.look_problem.empty()) ||
          (status_.archive.needs_backup && now >= heal_at_);
 }
 
@@ -250,15 +257,17 @@ void BackupSchedule::RunOnce() {
     return;
   }
   if (!std::exchange(primary_, true) && config().backup.interval != Duration::zero()) expiry_.Soon();
-  const backup::ArchiveStatus now = archive_.status();
+  const backup::ArchiveStatus now = archive_->status();
   PollCopy();
   if (expiry_.Poll(config(), now)) next_look_ = MonoTime();
-  if (expiry_.running()) next_look_ = std::min(next_look_, looked_at_ + kLookIntervalWhileExpiring);
+  if (expiry_.running())
+    next_look_ = std::min(
+        next_look_, looked_at_ + std::max(kLookIntervalWhileExpiring, status_.archive.look_interval / 10));
   if (status_.not_expired != expiry_.problem()) {
     const std::lock_guard<std::mutex> lock(mutex_);
     status_.not_expired = expiry_.problem();
   }
-  if (!now.active || now.complete_ms == 0) return;
+  if (!now.active || (now.complete_ms == 0 && !now.snapshots_only)) return;
   if (now.archive != known_archive_) {
     Kill("a new archive began meanwhile");  // the WAL that the backup waits for will never be archived
     known_archive_ = now.archive;
@@ -266,7 +275,11 @@ void BackupSchedule::RunOnce() {
     RetryNow();
     heal_backoff_.Reset();
   }
-  PollTablespaces();
+  if (std::exchange(known_runs_, now.runs) != now.runs) {
+    next_look_ = MonoTime();
+    if (heal_backoff_.failures() < kPromptHeals) heal_at_ = MonoTime();
+  }
+  if (!config().engine->has_stream) PollTablespaces();
   if (BootClock().Now() >= next_look_) Look(now);
   if (status_.running) return;
   if (requested_) return Begin(now.archive);

@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/backup/archiver.h"
 #include "agent/backup/backup_expiry.h"
 #include "agent/backup/backup_source.h"
 #include "agent/backup/scheduled_job.h"
@@ -59,13 +60,8 @@ struct BackupRun {
 
 class BackupSchedule : public ScheduledJob {
  public:
-  // Called on the schedule's thread; they must not block.
-  struct Archive {
-    std::function<backup::ArchiveStatus()> status;
-    std::function<void()> check_soon;  // WalArchiver::CheckSoon
-  };
   BackupSchedule(const Config& initial, std::shared_ptr<rpc::TlsFiles> tls, StatusSource status_source,
-                 Archive archive);
+                 Archiver* archive);
 
   BackupStatus status() const;
   // Starts a backup now, unless one is running. run() shows its progress.
@@ -92,10 +88,11 @@ class BackupSchedule : public ScheduledJob {
   void SourceEnded(const WorkerResult& end, BackupStatus* next);
   void PublishStatus(const BackupStatus& next);
 
-  const Archive archive_;
+  Archiver* const archive_;
   bool primary_ = false;
   std::string known_archive_;  // id of the archive being written
-  std::optional<backup::ArchiveSurvey> survey_;
+  uint64_t known_runs_ = 0;    // ArchiveStatus::runs
+  std::unique_ptr<backup::Survey> survey_;
   TablespaceWatch tablespaces_;
   MonoTime looked_at_, next_look_;
   MonoTime last_backup_at_, heal_at_, due_since_ = MonoTime::Never();

@@ -7,10 +7,10 @@
 
 namespace mainstay::agent {
 
-BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed) {
+std::vector<BackupSource> StreamingStandbys(const rpc::StatusView& view) {
   std::vector<const rpc::ReplicaView*> standbys;
   for (const rpc::ReplicaView& replica : view.database.replicas)
-    if (replica.state == "streaming") standbys.push_back(&replica);
+    if (replica.state == "streaming" || replica.state == "online") standbys.push_back(&replica);
   std::stable_sort(standbys.begin(), standbys.end(),
                    [](const auto* a, const auto* b) { return a->replayed > b->replayed; });
   std::vector<BackupSource> sources;
@@ -21,6 +21,11 @@ BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::strin
         sources.push_back({member.name, at->host, at->port, member.peer_address});
     }
   }
+  return sources;
+}
+
+BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed) {
+  std::vector<BackupSource> sources = StreamingStandbys(view);
   sources.push_back({view.member, "", 0});
   const auto failed_at = [&failed](const BackupSource& source) {
     const auto it = failed.find(source.member);

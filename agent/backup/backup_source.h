@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "lib/base/time.h"
 #include "lib/rpc/api/agent_interface.h"
@@ -17,6 +18,8 @@ struct BackupSource {
   uint16_t port = 0;
   std::string agent_address;
 };
+std::vector<BackupSource> StreamingStandbys(const rpc::StatusView& view);  // the least lag first
+
 // Chooses the server to back up: the streaming standby with the least lag, else this member. Members in
 // `failed` (with the time of their failure) come last, the oldest failure first.
 BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed = {});

@@ -34,11 +34,6 @@ constexpr Duration kLeaderCheckInterval = std::chrono::seconds(1);  // whether t
 constexpr Duration kKeepWalInterval = std::chrono::seconds(5);
 constexpr Duration kKeepPatience = std::chrono::seconds(30);  // timeout of one request to the primary
 
-// A write that one upload just missed must be stored within `lag`, so the next upload has to end by then.
-Duration UploadInterval(Duration lag, Duration last_took) {
-  return lag - std::clamp(2 * last_took, lag / 5, lag / 2);
-}
-
 backup::WalArchiver::Options ArchiverOptions(const Config& config) {
   const std::string& data = config.postgresql.data_dir;
   return {.cluster = config.cluster,

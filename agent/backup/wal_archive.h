@@ -15,32 +15,29 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "agent/backup/archiver.h"
 #include "agent/config/config.h"
 #include "lib/backup/postgres/wal_archiver.h"
 #include "lib/rpc/api/agent_interface.h"
 
 namespace mainstay::agent {
 
-class WalArchive {
+class WalArchive : public Archiver {
  public:
-  // Called from any thread; must not block.
-  using StatusSource = std::function<std::shared_ptr<const rpc::StatusView>()>;
   WalArchive(const Config& config, StatusSource look);
-  ~WalArchive();
-  WalArchive(const WalArchive&) = delete;
-  WalArchive& operator=(const WalArchive&) = delete;
+  ~WalArchive() override;
 
-  void Start();
-  // False: the thread did not end in time and was left behind.
-  bool Stop(Duration patience);
-  void Configure(const Config& config);
-  // The agent begins to stop: uploads now, beside the handover.
-  void Hurry();
-  // If this member was the primary last, waits until the rest of its WAL is stored, from the files if the server
-  // has stopped. A failure is logged. Nothing may be changing the data directory.
-  void StoreRest(Duration timeout);
-  void CheckSoon();  // WalArchiver::CheckSoon
-  backup::ArchiveStatus status() const;
+  void Start() override;
+  bool Stop(Duration patience) final;
+  void Configure(const Config& config) override;
+  void Hurry() override;
+  void StoreRest(Duration timeout) override;  // from the files, if the server has stopped
+  void CheckSoon() override;
+  backup::ArchiveStatus status() const override;
+  std::unique_ptr<backup::Survey> NewSurvey(store::ObjectStore* store,
+                                            const std::string& cluster) const override {
+    return std::make_unique<backup::ArchiveSurvey>(store, cluster);
+  }
 
  private:
   struct Shared;  // outlives a thread that was left behind

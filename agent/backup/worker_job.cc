@@ -22,7 +22,11 @@ v1::WorkerRequest NewRequest(const Config& config) {
   for (const std::string& recipient : config.backup.recipients) storage.add_recipients(recipient);
   v1::WorkerRequest::Member& member = *out.mutable_member();
   member.set_name(config.name);
-  member.set_data_dir(config.postgresql.data_dir);
+  member.set_data_dir(DataDirOf(config));
+  if (config.engine->has_stream) {
+    member.mutable_redis()->set_host(config.redis.socket);
+    member.mutable_redis()->set_password_file(config.redis.replication_password_file);
+  }
   member.set_shim_socket(config.shim_socket);
   return out;
 }
@@ -42,7 +46,8 @@ WorkerJob BaseBackupJob(const Config& config, const rpc::BackupJobRequest& order
                         uint16_t port) {
   v1::WorkerRequest request = NewRequest(config);
   v1::WorkerRequest::Backup& job = *request.mutable_backup();
-  SetLogin(config.postgresql, host, port, job.mutable_server());
+  if (!config.engine->has_stream || !host.empty())
+    SetLogin(config.postgresql, host, port, job.mutable_server());
   job.set_archive(order.archive);
   job.set_full_interval_seconds(order.full ? 0 : CeilSeconds(config.backup.full_interval));
   job.set_max_rate(config.postgresql.clone_rate_bytes);
@@ -72,6 +77,7 @@ WorkerJob QueryJob(const Config& config, const rpc::BackupQuery& query) {
   request.mutable_storage()->set_identity(config.restore.identity);
   request.mutable_preview()->set_time_ms(query.restore_ms);
   request.mutable_preview()->set_backup(query.backup);
+  request.mutable_preview()->set_shift_expiry(query.shift_expiry);
   return {"preview", "restore", request.SerializeAsString()};
 }
 
@@ -81,7 +87,22 @@ WorkerJob RestoreJob(const Config& config, const rpc::AdminCommand& command) {
   v1::WorkerRequest::Restore& job = *request.mutable_restore();
   job.mutable_target()->set_time_ms(command.time_ms);
   job.mutable_target()->set_backup(command.backup);
+  job.mutable_target()->set_shift_expiry(command.shift_expiry);
   job.set_request_id(command.id);
+  return {"restore", "restore", request.SerializeAsString()};
+}
+
+WorkerJob BootstrapJob(Config config, const std::string& request_id) {
+  const RestoreConfig& r = config.restore;
+  config.cluster = r.cluster;
+  config.backup = {.url = r.url, .credentials = r.credentials, .ca = r.ca};
+  v1::WorkerRequest request = NewRequest(config);
+  request.mutable_storage()->set_identity(r.identity);
+  v1::WorkerRequest::Restore& job = *request.mutable_restore();
+  job.mutable_target()->set_time_ms(r.time_ms);
+  job.mutable_target()->set_shift_expiry(r.shift_expiry);
+  job.set_request_id(request_id);
+  job.set_bootstrap(true);
   return {"restore", "restore", request.SerializeAsString()};
 }
 

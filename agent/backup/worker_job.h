@@ -29,6 +29,8 @@ WorkerJob DumpJob(const Config& config);
 WorkerJob QueryJob(const Config& config, const rpc::BackupQuery& query);
 // Restores the data beside the present ones.
 WorkerJob RestoreJob(const Config& config, const rpc::AdminCommand& command);
+// The same for a new Redis cluster, by the section restore.
+WorkerJob BootstrapJob(Config config, const std::string& request_id);
 // Removes what a RestoreJob left that failed or was killed.
 WorkerJob CleanUpJob(const Config& config);
 

@@ -3,6 +3,7 @@
 #include "agent/config/check.h"
 #include "agent/config/section.h"
 #include "lib/age/age_keys.h"
+#include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/store/object_store.h"
 #include "mainstay/v1/config.pb.h"
@@ -10,6 +11,28 @@
 namespace mainstay::agent {
 
 namespace {
+
+// The presets are those of config.proto.
+void CheckEngineOfBackups(const v1::AgentConfig& m, const AddProblem& add) {
+  const v1::Backup& b = m.backup();
+  const std::string& expiry = m.restore().expiry();
+  if (!EngineOf(m).has_stream) {
+    if (expiry != "keep") add("restore.expiry", expiry, "is for Redis and Valkey only", "remove it");
+    if (b.spool() != 1 << 30)
+      add("backup.spool", absl::StrCat(b.spool()), "is for Redis and Valkey only", "remove it");
+    return;
+  }
+  if (expiry != "keep" && expiry != "shift")
+    add("restore.expiry", expiry, "is not known", "write keep or shift");
+  if (b.spool() < 1 << 20) add("backup.spool", absl::StrCat(b.spool()), "is too small", "give at least 1MB");
+  if (b.url().empty()) return;
+  if (const Duration dumps = ToDuration(b.dumps().interval()); dumps != Duration::zero())
+    add("backup.dumps.interval", FormatDuration(dumps), "is for PostgreSQL only", "remove it");
+  if (const Duration full = ToDuration(b.full_interval());
+      full != Duration::zero() && full != std::chrono::hours(168))
+    add("backup.full_interval", FormatDuration(full), "is for PostgreSQL only",
+        "remove it: every snapshot is full");
+}
 
 void CheckRestore(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Restore& r = m.restore();
@@ -32,6 +55,7 @@ void CheckRestore(const v1::AgentConfig& m, const AddProblem& add) {
 }  // namespace
 
 void CheckBackup(const v1::AgentConfig& m, const AddProblem& add) {
+  CheckEngineOfBackups(m, add);
   CheckRestore(m, add);
   const v1::Backup& b = m.backup();
   CheckBounded("backup.lag", b.lag(), std::chrono::seconds(1), std::chrono::hours(1), add);

@@ -209,6 +209,7 @@ struct BackupConfig {
   uint32_t dump_keep = 0;
   Duration full_interval{};  // between two base backups that are full; 0: all are
   Duration idle_interval{};  // between uploads while no client writes; 0: `lag`
+  uint64_t spool_bytes = 0;
 };
 
 // The data that a new cluster starts with.
@@ -217,6 +218,7 @@ struct RestoreConfig {
   int64_t time_ms = 0;               // 0: the newest state
   std::string url, credentials, ca;  // default: those of `backup`
   std::string identity;              // file of the private key; "": not encrypted
+  bool shift_expiry = false;
 };
 
 struct Config {

@@ -162,7 +162,8 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
                own ? m.backup().url() : r.url(),
                own ? m.backup().credentials() : r.credentials(),
                own ? m.backup().ca() : r.ca(),
-               r.identity()};
+               r.identity(),
+               r.expiry() == "shift"};
   const auto& b = m.backup();
   c.backup = {b.url(),
               b.credentials(),
@@ -174,7 +175,8 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
               ToDuration(b.dumps().interval()),
               b.dumps().keep(),
               ToDuration(b.full_interval()),
-              ToDuration(b.idle_interval())};
+              ToDuration(b.idle_interval()),
+              b.spool()};
   c.probe_interval = ToDuration(m.probe().interval());
   c.probe_timeout = ToDuration(m.probe().timeout());
   c.hung_after = ToDuration(m.probe().hung_after());

@@ -24,7 +24,7 @@ constexpr Duration kPlanPatience = std::chrono::minutes(5);          // for a st
 // Prefers the primary's agent, but any reachable agent can read the storage.
 absl::StatusOr<coordinator::Member> ChooseReader(const coordinator::ClusterState& cluster) {
   if (const absl::string_view hint = cluster.description().backup_hint; !hint.empty())
-    return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL; ", hint));
+    return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL and Redis; ", hint));
   if (cluster.leader != nullptr) return *cluster.leader;
   for (const coordinator::Member& m : cluster.members) {
     if (m.up()) return m;
@@ -84,6 +84,7 @@ void BackupReader::Describe(const ClusterKey& key, PlanStatus seen, const Done<P
   v1::ReadBackupsRequest request;
   *request.mutable_restore_to() = seen.plan.restore_to();
   request.set_backup(seen.plan.backup());
+  request.set_shift_expiry(seen.plan.shift_expiry());
   Ask(key, request, kPlanPatience,
       [done, seen = std::move(seen)](const absl::StatusOr<v1::ReadBackupsReply>& read) mutable {
         if (!read.ok()) return done(read.status());

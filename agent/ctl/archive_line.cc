@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "agent/ctl/table.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/description.h"
+#include "lib/rpc/api/status_view.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -15,6 +17,8 @@ int64_t NextSecond(const google::protobuf::Timestamp& t) { return t.seconds() + 
 std::string From(const google::protobuf::Timestamp& t) { return FormatUtcSeconds(NextSecond(t) * 1000); }
 
 std::string Range(const v1::Archive& a, int64_t now) {
+  if (a.snapshots_only() && a.has_newest_backup())
+    return absl::StrCat(rpc::kSnapshotsOnly, "; the newest is ", a.newest_backup().id());
   if (!a.has_restorable_from()) {
     if (a.gap().has_from()) return "earlier times can be restored";
     return a.id().empty() ? "not known yet what can be restored"
@@ -63,7 +67,9 @@ std::string ArchiveLines(const Cluster& cluster, bool wide) {
   if (!wide) return out;
   const v1::BaseBackup& b = a->newest_backup();
   const std::string more = absl::StrCat(
-      "archive ", a->id(), ", ", Bytes(a->behind_bytes()), " of WAL pending; newest base backup ",
+      "archive ", a->id(), ", ", Bytes(a->behind_bytes()), " of ",
+      engine::Describe(cluster.best->engine()).has_stream ? "the stream" : "WAL",
+      " pending; newest base backup ",
       !a->has_newest_backup()
           ? "none"
           : absl::StrCat(b.id(), ", ", Bytes(b.bytes()), ", stored as ", Bytes(b.stored_bytes()), ", took ",

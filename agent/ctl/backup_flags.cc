@@ -36,9 +36,9 @@ void AddCoordinatorToBackup(Grammar* app, CommandLine* p, bool is_plan) {
 }
 
 void AddDumpVerbs(Grammar* backup, CommandLine* p) {
-  Grammar* dump = backup->AddVerb(
-      "dump",
-      "make a logical dump now, from this standby: globals, and a file for pg_restore of each database");
+  Grammar* dump = backup->AddVerb("dump",
+                                  "PostgreSQL: make a logical dump now, from this standby: globals, and a "
+                                  "file for pg_restore of each database");
   AddStorage(dump, p);
   AddOutput(dump, p);
   dump->Add("--keep", &p->backup.keep, "then keep only this many of the newest dumps").UpTo(100000);
@@ -58,17 +58,20 @@ void AddDrillVerb(Grammar* backup, CommandLine* p) {
   drill->Add("--in", &p->backup.to,
              "a directory with room for the data; what is made there is deleted afterwards");
   drill->Add("--bin-dir", &p->backup.bin_dir,
-             "PostgreSQL's programs, of the backup's major version; postgresql.bin_dir by default");
+             "the server's programs, of the backup's major version; the configuration's by default");
   drill->Add("--superuser", &p->backup.user, "postgresql.superuser by default, or postgres");
   drill->Add("--time", &p->backup.time, "this second instead of a random one");
   drill->Add("--check", &p->backup.checks,
-             "DATABASE=SQL, such as 'app=SELECT count(*) > 0 FROM orders': has to answer true; repeatable");
+             "DATABASE=SQL, such as 'app=SELECT count(*) > 0 FROM orders': has to answer true; "
+             "for Redis NUMBER=COMMAND, such as '0=EXISTS orders'; repeatable");
   drill->Add("--dump", &p->backup.with_dump, "also make the logical dump of the copy");
   drill->Add("--keep", &p->backup.keep, "with --dump: then keep only this many of the newest dumps")
       .UpTo(100000);
   drill->Add("--every", &p->backup.every,
              "how often this runs, such as 168h: `mainstay status` warns when the next one is missing");
   drill->Add("--recipient", &p->backup.recipients, "with --url: a public key to encrypt the dump for");
+  drill->Add("--parameter", &p->backup.parameters,
+             "Redis: NAME=VALUE for the server, such as loadmodule=FILE; repeatable");
   drill->AddHidden("--shim", &p->backup.shim);
   drill->AddHidden("--data-dir", &p->backup.data_dir);
 }
@@ -76,7 +79,7 @@ void AddDrillVerb(Grammar* backup, CommandLine* p) {
 }  // namespace
 
 void AddBackupVerbs(Grammar* root, CommandLine* p) {
-  Grammar* backup = root->AddVerb("backup", "PostgreSQL: make a base backup now, from this member");
+  Grammar* backup = root->AddVerb("backup", "make a base backup now, from this member");
   AddStorage(backup, p);
   AddOutput(backup, p);
   backup->Add(
@@ -98,11 +101,11 @@ void AddBackupVerbs(Grammar* root, CommandLine* p) {
   AddOutput(list, p);
   AddCoordinatorToBackup(list, p, false);
   Grammar* verify =
-      backup->AddVerb("verify", "read a base backup and all WAL after it, and compare checksums");
+      backup->AddVerb("verify", "read a base backup and all WAL or stream after it, and compare checksums");
   AddStorage(verify, p);
   AddIdentity(verify, p);
   verify->Add("backup", &p->backup.backup, "its id (default: the newest)");
-  Grammar* restore = root->AddVerb("restore", "PostgreSQL: restore the data to a point in time");
+  Grammar* restore = root->AddVerb("restore", "restore the data to a point in time");
   AddStorage(restore, p);
   AddIdentity(restore, p);
   restore->Add("--time", &p->backup.time, "such as '2026-12-23 14:03:00Z'; the newest state by default");
@@ -110,6 +113,9 @@ void AddBackupVerbs(Grammar* root, CommandLine* p) {
   restore->Add("--in-place", &p->backup.in_place,
                "put this cluster back to --time; the cluster stays online until the data are swapped. "
                "Run it beside the primary, or with --coordinator");
+  restore->Add(
+      "--expiry", &p->backup.expiry,
+      "Redis: keep (default: keys expire when they would have) or shift (lifetimes go on from --time)");
   restore->Add("-y,--yes", &p->common.yes, "do not ask for confirmation");
   restore->Add("--dry-run", &p->backup.dry_run, "show what would be done, do nothing");
   restore->AddHidden("--backup", &p->backup.backup);

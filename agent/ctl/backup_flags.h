@@ -32,6 +32,11 @@ struct BackupFlags {
   std::string host, user, password_file;
   uint16_t port = 0;
   uint64_t rate = 0;
+  // For Redis.
+  std::string expiry;                   // restore
+  std::vector<std::string> parameters;  // drill: NAME=VALUE
+
+  bool shifts_expiry() const { return expiry == "shift"; }
 };
 
 bool IsBackupVerb(const std::string& verb);

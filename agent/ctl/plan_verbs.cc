@@ -73,6 +73,7 @@ class Change {
     ask_.accept_loss = command_.accept_loss;
     ask_.restore_ms = command_.time_ms;
     ask_.backup = command_.backup;
+    ask_.shift_expiry = command_.shift_expiry;
     ask_.in_place = flags.in_place;
     ask_.pending_only = flags.pending_only;
     preview_ = flags.preview;

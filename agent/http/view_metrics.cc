@@ -117,9 +117,10 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
            "Age of the newest write known to be archived: what losing all members would cost.");
   if (const int64_t since = rpc::BehindSince(a); since != 0)
     w.Sample(FromMillis(std::max<int64_t>(0, unix_ms - since)));
-  Gauge(w, "mainstay_archive_lag_bytes", "WAL that is not archived yet.",
+  Gauge(w, "mainstay_archive_lag_bytes", "WAL or stream that is not archived yet.",
         static_cast<double>(a.flushed - std::min(a.flushed, a.stored)));
-  Gauge(w, "mainstay_archive_failing", "1 while WAL cannot be archived.", a.problem.empty() ? 0 : 1);
+  Gauge(w, "mainstay_archive_failing", "1 while WAL or stream cannot be archived.",
+        a.problem.empty() ? 0 : 1);
   Gauge(w, "mainstay_archive_storage_overwrites", "1 if the storage has no conditional writes.",
         a.overwrites ? 1 : 0);
   w.Family("mainstay_archive_oldest_restorable_timestamp_seconds", Type::kGauge,

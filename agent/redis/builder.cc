@@ -7,13 +7,16 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "agent/backup/worker_process.h"
 #include "agent/driver/incarnation.h"
 #include "agent/redis/redis_watch.h"
 #include "agent/redis/sentinel_listener.h"
 #include "agent/sidecar/engine_builder.h"
 #include "lib/audit/redis_log.h"
 #include "lib/base/log.h"
+#include "lib/base/random.h"
 #include "lib/base/result.h"
+#include "lib/engine/redis/data/restored.h"
 #include "lib/engine/redis/engine.h"
 #include "lib/engine/redis/info/names.h"
 #include "lib/engine/redis/metrics.h"
@@ -100,6 +103,26 @@ engine::redis::MetricsLogin RedisLogin(const Config& config) {
           }};
 }
 
+// In a worker process, so that the agent stays small. If the server refuses the data, the next try of this agent
+// does not download them again.
+absl::Status FetchRestored(const Config& config,
+                           const std::function<absl::Status(const std::string&)>& wait) {
+  static const uint64_t this_agent = RandomUint64();
+  const std::string id = absl::StrCat("bootstrap-", this_agent);
+  const auto note = engine::redis::ReadRestoredNote(
+      absl::StrCat(config.redis.data_dir, "/", engine::redis::kRestoredFolder));
+  if (note.ok() && note->request == id) return absl::OkStatus();
+  WorkerProcess worker;
+  MAINSTAY_RETURN_IF_ERROR(worker.Start(BootstrapJob(config, id)));
+  std::optional<WorkerResult> end;
+  while (!(end = worker.Ended()))
+    MAINSTAY_RETURN_IF_ERROR(
+        wait(absl::StrCat("restoring ", config.restore.cluster, ": ", worker.Progress())));
+  if (!end->ok) return absl::FailedPreconditionError(end->text);
+  Log(LogLevel::kInfo, "backup", "bootstrapping from another cluster's backup", {{"result", end->text}});
+  return absl::OkStatus();
+}
+
 absl::StatusOr<BuiltEngine> BuildRedis(const Config& config, Outputs* outputs) {
   auto own_kills = std::make_shared<std::atomic<int64_t>>(0);
   auto last_error = std::make_shared<LastError>();
@@ -108,8 +131,15 @@ absl::StatusOr<BuiltEngine> BuildRedis(const Config& config, Outputs* outputs) {
   options.switch_over = [agent](const election::Name& successor, const std::string& why) {
     AskForSwitchover(*agent, successor, why);
   };
+  if (!config.restore.cluster.empty())
+    options.restore = [config](const auto& wait) { return FetchRestored(config, wait); };
   MAINSTAY_ASSIGN_OR_RETURN(auto server, engine::redis::RedisEngine::Create(std::move(options)));
-  BuiltEngine built = Built(std::move(server), RedisSettings);
+  engine::redis::RedisEngine* const raw = server.get();
+  raw->AdmitBackups(!config.backup.url.empty());
+  BuiltEngine built = Built(std::move(server), [raw](const Config& next) {
+    raw->AdmitBackups(!next.backup.url.empty());
+    return RedisSettings(next);
+  });
   built.attach = [agent](rpc::AgentInterface* api) { *agent = api; };
   if (audit::Log* log = outputs->database_log(); log != nullptr) {
     built.log_source = std::make_unique<RedisWatch>(
@@ -125,10 +155,11 @@ absl::StatusOr<BuiltEngine> BuildRedis(const Config& config, Outputs* outputs) {
 
 EngineDeadlines RedisDeadlines(const Config& config) {
   const RedisConfig& r = config.redis;
-  return {.found = std::chrono::seconds(30),
-          .follow = r.sync_timeout + r.start_timeout,
-          .reopen = r.start_timeout,
-          .stop = r.stop_timeout + config.settings.fence};  // clean, then killed
+  return {
+      .found = config.restore.cluster.empty() ? std::chrono::seconds(30) : r.sync_timeout + r.start_timeout,
+      .follow = r.sync_timeout + r.start_timeout,
+      .reopen = 2 * r.start_timeout,                    // a restore saves before it loads
+      .stop = r.stop_timeout + config.settings.fence};  // clean, then killed
 }
 
 class RedisMetricsPart final : public DatabaseMetrics {

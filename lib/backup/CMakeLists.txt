@@ -4,3 +4,4 @@ mainstay_library(NAME backup
           parallel_zstd.cc part_uploads.cc part_writer.cc patient_store.cc pipeline.cc read_ahead.cc transfer_store.cc zstd.cc
   DEPS mainstay::age mainstay::store mainstay::base PRIVATE_DEPS mainstay_dep_zstd)
 add_subdirectory(postgres)
+add_subdirectory(redis)

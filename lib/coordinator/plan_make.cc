@@ -191,10 +191,10 @@ absl::Status Restart(const PlanRequest& ask, const ClusterState& cluster, v1::Pl
 // The primary's agent, which archives and starts the processes that make and read backups.
 absl::StatusOr<const Member*> ArchiverOf(const ClusterState& cluster) {
   if (const absl::string_view hint = cluster.description().backup_hint; !hint.empty())
-    return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL; ", hint));
+    return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL and Redis; ", hint));
   if (!cluster.description().has_backups && !cluster.engine.empty())
-    return absl::FailedPreconditionError(
-        absl::StrCat("this is for PostgreSQL, and ", cluster.key.ToString(), " is ", cluster.engine));
+    return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL and Redis, and ",
+                                                      cluster.key.ToString(), " is ", cluster.engine));
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
   if (leader->status()->has_archive()) return leader;
   return absl::FailedPreconditionError(absl::StrCat(cluster.key.ToString(), " has no backups: its primary, ",
@@ -219,6 +219,9 @@ absl::Status Restore(const PlanRequest& ask, const ClusterState& cluster, int64_
   const std::string data = absl::StrCat("the data as of ", FormatUtcMillis(ask.restore_ms));
   *plan->mutable_restore_to() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(ask.restore_ms);
   plan->set_backup(ask.backup);
+  if (ask.shift_expiry && !cluster.description().has_stream)
+    return absl::InvalidArgumentError("shift_expiry: is for Redis and Valkey only; leave it out");
+  plan->set_shift_expiry(ask.shift_expiry);
   AddAsk(
       plan, AdminVerb::kPrepareRestore, leader->name,
       absl::StrCat(leader->name, " restores ", data, " into a separate directory; clients stay connected"));

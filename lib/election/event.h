@@ -234,7 +234,7 @@ enum class AdminKind : uint8_t {
   kUnfence,
   kSetDurability,
   kForget,
-  kRestore  // swap in the restored data, prepared beside the data directory (PostgreSQL)
+  kRestore  // swap in the restored data, prepared beside the present ones
 };
 struct AdminAsked {
   std::string id;  // idempotency id

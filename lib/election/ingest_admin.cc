@@ -29,8 +29,7 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
     if (m == nullptr) return "no member " + e.target + "; see `mainstay status` for the members";
     if (m->no_failover) return e.target + " is tagged no_failover";
   }
-  if (e.kind == AdminKind::kRestore && (!c.set().database || c.set().volatile_data))
-    return "only PostgreSQL can be restored in place";
+  if (e.kind == AdminKind::kRestore && !c.set().database) return "only a database can be restored in place";
   if (e.kind == AdminKind::kForget) {
     if (e.target == c.set().self.name) return "the primary cannot be forgotten: switch over first";
     if (s.view->FindMember(e.target) == nullptr) return "no member " + e.target;

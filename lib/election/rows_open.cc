@@ -146,7 +146,7 @@ void ActOpenUnwanted(Context& c) {
 // The in-memory database exited between winning the lock and opening; a restart may load older data.
 static bool DataGone(const State& s) {
   return s.set->volatile_data && Dead(s) && s.db_known && !s.db.unopened && s.memory.lineage != 0 &&
-         s.open_epoch == 0;
+         s.open_epoch == 0 && !RestoreAt(s, Restore::Step::kSwapDue);
 }
 
 bool OpenFailed(const Context& c) {

@@ -26,6 +26,7 @@ struct Description {
   bool has_primary = true;      // false: every member accepts writes, and the leader only does maintenance
   bool has_timelines = false;   // positions are LSNs on a timeline, not plain offsets
   bool has_backups = false;     // the sections backup and restore apply
+  bool has_stream = false;      // they are snapshots and the replication stream, not files and WAL
   bool has_dumps = false;       // `mainstay dump`
   bool has_wal_volume = false;  // its own metrics report the data's volume and that one
   bool volatile_data = false;   // a server that restarts may come back with older data, or none
@@ -39,8 +40,10 @@ inline constexpr Description kPostgresql = {.name = "postgresql",
                                             .has_backups = true,
                                             .has_dumps = true,
                                             .has_wal_volume = true};
-inline constexpr Description kRedis = {.name = "redis", .section = "redis", .volatile_data = true};
-inline constexpr Description kValkey = {.name = "valkey", .section = "redis", .volatile_data = true};
+inline constexpr Description kRedis = {
+    .name = "redis", .section = "redis", .has_backups = true, .has_stream = true, .volatile_data = true};
+inline constexpr Description kValkey = {
+    .name = "valkey", .section = "redis", .has_backups = true, .has_stream = true, .volatile_data = true};
 inline constexpr Description kRabbitmq = {
     .name = "rabbitmq",
     .section = "rabbitmq",

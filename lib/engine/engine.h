@@ -150,7 +150,7 @@ class Engine {
   virtual absl::Status FindRestored(const std::string& prepared_by, MonoTime deadline) {
     static_cast<void>(prepared_by);
     static_cast<void>(deadline);
-    return absl::FailedPreconditionError("only PostgreSQL can be restored in place");
+    return absl::FailedPreconditionError("this engine cannot be restored in place");
   }
 
   // Called whenever the membership changes, for engines whose databases know each other only by address. Any

@@ -175,6 +175,7 @@ AgentService::Reactor* AgentService::ReadBackups(Context* context, const v1::Rea
   BackupQuery question;
   question.restore_ms = google::protobuf::util::TimeUtil::TimestampToMilliseconds(request->restore_to());
   question.backup = request->backup();
+  question.shift_expiry = request->shift_expiry();
   const PendingCall pending = BeginCall(*context, longest_call_);
   options_.api->ReadBackups(std::move(question), pending.deadline,
                             [call = pending.call, reply](absl::StatusOr<BackupAnswer> answer) {

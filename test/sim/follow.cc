@@ -33,6 +33,7 @@ void World::PutRestoredData(int m) {
   NewData(m, d.system, {logs_.New(at, number), at.end + 2});
   heads_.clear();
   floor_ = nodes_[m].engine.op.epoch;
+  if (plan_.volatile_data != 0) nodes_[m].db.term = floor_;
   stats_.restored++;
 }
 

@@ -163,6 +163,10 @@ void AddStorage(std::vector<Profile>& p) {
   // Redis: the copy is in memory, the older file on the disk.
   p.push_back({.name = "resync3", .members_lo = 3, .members_hi = 3, .durability = 1, .takeover = 2, .noise = 0, .per_minute = 20, .aimed_pm = 0, .fast_pm = 1000, .volatile_data = true, .storage_pm = 1000, .weights = {
       {K::db_crash, 6}, {K::isolate, 8}, {K::switchover, 6}, {K::node_death, 6}, {.kind = K::power_cut, .weight = 10, .at = Moment::copied, .lo_ms = 3000, .hi_ms = 10000}}});
+  // Redis is put back to an earlier time.
+  p.push_back({.name = "flushed", .members_lo = 1, .members_hi = 5, .durability = 1, .takeover = 2, .volatile_data = true, .storage_pm = 500, .weights = {
+      {K::restore_data, 20}, {K::node_death, 6}, {K::agent_crash, 6}, {K::crash_mid_step, 10}, {K::pause_mid_step, 6}, {K::db_crash, 8}, {K::isolate, 8},
+      {K::cut_store, 5}, {K::shutdown, 4}, {K::switchover, 4}, {K::engine_bad, 4}}});
   p.push_back({.name = "everything", .members_lo = 2, .members_hi = 5, .per_minute = 20, .storage_pm = 500,
                .weights = Plus(Everything(), {{K::shim_pause, 8}, {K::machine_pause, 8}})});
 }

@@ -13,9 +13,10 @@ std::string Describe(const Plan& plan, const Outcome& o) {
 }
 
 TEST(Simulation, TwoMillionSteps) {
-  const char* const kProfiles[] = {"swarm",    "sync",   "takeover",   "lock",    "pauses",  "people",
-                                   "quorum3",  "lease2", "everything", "force",   "restore", "delete2",
-                                   "release2", "power",  "volatile",   "number3", "resync3", "earlier"};
+  const char* const kProfiles[] = {"swarm",   "sync",    "takeover", "lock",       "pauses",
+                                   "people",  "quorum3", "lease2",   "everything", "force",
+                                   "restore", "delete2", "release2", "power",      "volatile",
+                                   "number3", "resync3", "earlier",  "flushed"};
   Totals totals;
   const double start = Now();
   for (uint64_t seed = 1; totals.steps < 2000000; seed++) {

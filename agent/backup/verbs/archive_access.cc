@@ -10,7 +10,9 @@
 #include "agent/config/no_backups.h"
 #include "agent/ctl/output_format.h"
 #include "agent/ctl/table.h"
+#include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/redis/layout.h"
 #include "lib/backup/transfer_store.h"
 #include "lib/base/result.h"
 
@@ -61,6 +63,8 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
           loaded.Problems()));
     }
     out.config = std::move(loaded.config);
+    if (const absl::string_view hint = out.config->engine->backup_hint; !hint.empty())
+      return absl::InvalidArgumentError(absl::StrCat("this is for PostgreSQL and Redis; ", hint));
     out.cluster = out.config->cluster;
     out.options = {out.config->backup.url, out.config->backup.credentials, out.config->backup.ca};
   }
@@ -75,6 +79,13 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
   }
   const bool usual = flags.identity.empty() && out.config;
   MAINSTAY_RETURN_IF_ERROR(OpenStorage(usual ? out.config->restore.identity : flags.identity, &out));
+  if (out.config && (needs_config || flags.cluster.empty())) {
+    out.of_redis = out.config->engine->has_stream;
+    return out;
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const auto found, out.store->List({backup::redis::RootOf(out.cluster), "", 1},
+                                                              backup::kNoDeadlineOfItsOwn));
+  out.of_redis = !backup::IsId(out.id) && (!found.empty() || !flags.parameters.empty());
   return out;
 }
 

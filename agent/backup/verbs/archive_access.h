@@ -24,6 +24,7 @@ struct Archive {
   store::StoreOptions options;
   std::optional<agent::Config> config;
   std::unique_ptr<store::ObjectStore> store;
+  bool of_redis = false;
 };
 // `needs_config`: the verb works on this member, so only the owner of its data may run it (backup_user.h).
 absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags& common, bool needs_config,

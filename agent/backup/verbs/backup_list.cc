@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "agent/backup/stream_survey.h"
 #include "agent/backup/verbs/archive_access.h"
 #include "agent/backup/verbs/drill_verb.h"
 #include "agent/backup/verbs/dump_verbs.h"
@@ -17,12 +18,14 @@
 #include "lib/base/json.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/rpc/api/status_view.h"
 
 namespace mainstay::ctl {
 namespace {
 
 // `name`: also print the archive's id, for a listing with several archives.
 std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
+  const bool of_redis = backup::IsReplicationId(entry.info.id);
   std::string out;
   for (const backup::RecoveryWindow& window : entry.windows) {
     const int64_t from = entry.backups[window.first].ended_ms + 999, to = backup::NewestSecond(window);
@@ -32,17 +35,21 @@ std::string Restorable(const backup::ArchiveEntry& entry, bool name) {
       absl::StrAppend(&out, "Every second from ", FormatUtcSeconds(from), " to ", FormatUtcSeconds(to),
                       " can be restored");
     }
-    absl::StrAppend(&out, &window == &entry.windows.back()
-                              ? absl::StrCat(" (", Bytes(entry.wal_stored_bytes), " of WAL",
-                                             name ? " in " + entry.info.id : "", ").\n")
-                              : ".\n");
+    absl::StrAppend(
+        &out, &window == &entry.windows.back()
+                  ? absl::StrCat(" (", Bytes(entry.wal_stored_bytes), of_redis ? " of stream" : " of WAL",
+                                 name ? " in " + entry.info.id : "", ").\n")
+                  : ".\n");
   }
   for (const backup::BackupInfo& b : entry.abandoned)
     absl::StrAppend(&out, "Left out: ", backup::DescribeAbandoned(b.id), ".\n");
   if (entry.backups.empty())
     absl::StrAppend(&out, "Archive ", entry.info.id,
                     " has no base backup: nothing of it can be restored yet.\n");
-  if (!entry.missing.empty())
+  if (of_redis && !entry.info.reason.empty()) absl::StrAppend(&out, Printable(entry.info.reason), ".\n");
+  if (of_redis && !entry.missing.empty())
+    absl::StrAppend(&out, "Archive ", entry.info.id, " has a gap: ", entry.missing, ".\n");
+  if (!of_redis && !entry.missing.empty())
     absl::StrAppend(&out, "WAL is missing in archive ", entry.info.id, ": ", entry.missing,
                     ". A restore may reach beyond the range before it.\n");
   return out;
@@ -59,7 +66,9 @@ std::string FormerKeyLine(const backup::Listing& listing, const backup::ArchiveE
 // If several clusters wrote to this storage, lists the last archive of each.
 std::string OtherClusters(const backup::Catalog& catalog) {
   const std::vector<size_t> last = backup::LastArchives(catalog);
-  if (last.size() < 2 || catalog.archives[last[0]].info.system_id.empty()) return "";
+  if (last.size() < 2 || catalog.archives[last[0]].info.system_id.empty() ||
+      backup::IsReplicationId(catalog.archives[0].info.id))
+    return "";
   std::string out =
       absl::StrCat(last.size(), " clusters have written here; name one with its last archive:\n");
   for (const size_t i : last)
@@ -75,9 +84,14 @@ absl::StatusOr<backup::Listing> ReadListing(const Archive& archive, const Progra
   store::ObjectStore* const store = archive.store.get();
   const auto until = [] { return BootClock().Now() + kListPatience; };
   backup::Listing out;
-  MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
-  MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
-  MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
+  if (archive.of_redis) {
+    MAINSTAY_ASSIGN_OR_RETURN(const auto catalog, backup::redis::ReadCatalog(store, archive.cluster));
+    out.catalog = agent::ToListedCatalog(catalog);
+  } else {
+    MAINSTAY_ASSIGN_OR_RETURN(out.catalog, backup::ReadCatalog(store, archive.cluster, until()));
+    MAINSTAY_RETURN_IF_ERROR(backup::LeaveOutIncomplete(store, &out.catalog));
+    MAINSTAY_ASSIGN_OR_RETURN(out.dumps, backup::ReadDumps(store, archive.cluster, until()));
+  }
   MAINSTAY_RETURN_IF_ERROR(backup::RefreshDrills(store, archive.cluster, "", until(), &out.drills));
   if (archive.config && archive.config->cluster == archive.cluster &&
       archive.config->backup.url == archive.options.url) {

@@ -10,6 +10,7 @@
 #include "agent/backup/verbs/coordinator_backups.h"
 #include "agent/backup/verbs/drill_verb.h"
 #include "agent/backup/verbs/dump_verbs.h"
+#include "agent/backup/verbs/redis_backup.h"
 #include "agent/backup/verbs/restore_in_place.h"
 #include "agent/backup/verbs/restore_verb.h"
 #include "agent/config/schema.h"
@@ -68,6 +69,21 @@ void ExpireFirst(const Archive& archive, const backup::ServerLogin& server, Dura
                  << Printable(std::string(expired.message())) << "\n";
 }
 
+// `keep`: of --expire.
+absl::Status MakeOfRedis(const Archive& archive, std::optional<Duration> keep, const CommonFlags& common,
+                         const Program& program) {
+  const RedisMember member = RedisMemberOf(*archive.config);
+  // For a full storage. An error comes again below.
+  if (keep) ExpireRedis(archive, member, *keep, /*before_newest=*/false).IgnoreError();
+  MAINSTAY_RETURN_IF_ERROR(
+      BackUpRedis(archive, member, {}, archive.config->backup.recipients, common, program));
+  return keep ? ExpireRedis(archive, member, *keep, /*before_newest=*/false) : absl::OkStatus();
+}
+
+int ExitCodeOf(const std::string& verb, const absl::Status& status, const Program& program) {
+  return status.ok() ? kExitOk : FailVerb(verb, status, program);
+}
+
 int Make(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const auto keep = agent::schema::ParseDurationText(flags.expire);
   if (!flags.expire.empty() && (!keep || *keep < kLeastKeep)) {
@@ -78,6 +94,10 @@ int Make(const BackupFlags& flags, const CommonFlags& common, const Program& pro
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, true, program);
   if (!archive.ok()) return FailVerb("backup", archive.status(), program);
   YieldToDatabase();
+  if (archive->of_redis)
+    return ExitCodeOf("backup",
+                      MakeOfRedis(*archive, flags.expire.empty() ? std::nullopt : keep, common, program),
+                      program);
   const absl::StatusOr<backup::MakeBackup::Options> options = MakeOptions(flags, *archive);
   if (!options.ok()) return FailVerb("backup", options.status(), program);
   if (!flags.expire.empty()) ExpireFirst(*archive, options->server, *keep, program);
@@ -101,6 +121,8 @@ int Make(const BackupFlags& flags, const CommonFlags& common, const Program& pro
 int Verify(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb("backup verify", archive.status(), program);
+  if (archive->of_redis)
+    return ExitCodeOf("backup verify", VerifyRedis(*archive, flags.backup, program), program);
   const absl::StatusOr<backup::RestorePlan> plan = PlanFromArchive(*archive, 0, flags.backup);
   if (!plan.ok()) return FailVerb("backup verify", plan.status(), program);
   if (plan->target_ms != 0) {
@@ -162,6 +184,9 @@ absl::Status ExpireBackups(const Archive& archive, const std::string& data_dir, 
 
 int RunBackupVerb(const std::string& verb, const BackupFlags& flags, CommonFlags common,
                   const Program& program) {
+  if (!flags.expiry.empty() && flags.expiry != "keep" && !flags.shifts_expiry())
+    return FailVerb(verb, absl::InvalidArgumentError("--expiry " + flags.expiry + ": write keep or shift"),
+                    program);
   const absl::StatusOr<bool> remote = ByCoordinator(verb, flags, &common, program);
   if (!remote.ok()) return FailVerb(verb, remote.status(), program);
   if (*remote) return RunCoordinatorBackupVerb(verb, flags, common, program);

@@ -1,5 +1,5 @@
 // `mainstay backup` with retention (--expire), `backup verify`, and the entry to all backup and restore verbs
-// for PostgreSQL (docs/BACKUP.md). Without a coordinator they access the storage directly, so listing,
+// (docs/BACKUP.md). Without a coordinator they access the storage directly, so listing,
 // verifying and restoring into a directory also work outside the cluster.
 // See also backup_list.h, restore_verb.h, dump_verbs.h (logical dumps) and drill_verb.h.
 #ifndef MAINSTAY_AGENT_BACKUP_VERBS_BACKUP_VERBS_H_

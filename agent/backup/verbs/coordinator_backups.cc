@@ -62,6 +62,7 @@ int Restore(const BackupFlags& flags, const CommonFlags& common, const Program& 
   rpc::AdminCommand command;
   command.verb = rpc::AdminVerb::kPrepareRestore;
   command.time_ms = *time;
+  command.shift_expiry = flags.shifts_expiry();
   CommonFlags plan = common;
   plan.dry_run = true;
   plan.timeout = std::min<Duration>(common.timeout, kListPatience);

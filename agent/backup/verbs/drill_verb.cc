@@ -3,10 +3,13 @@
 #include <ostream>
 #include <vector>
 
+#include <unistd.h>
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/archive_access.h"
 #include "agent/backup/verbs/backup_user.h"
+#include "agent/backup/verbs/private_shim.h"
+#include "agent/backup/verbs/redis_drill.h"
 #include "agent/backup/verbs/restore_verb.h"
 #include "agent/config/no_backups.h"
 #include "agent/config/schema.h"
@@ -15,10 +18,10 @@
 #include "agent/ctl/table.h"
 #include "lib/backup/dumps.h"
 #include "lib/backup/postgres/server/drill.h"
-#include "lib/backup/postgres/server/private_shim.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/redis/conf/conf.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -33,7 +36,8 @@ absl::StatusOr<std::vector<backup::DrillCheck>> ReadChecks(const std::vector<std
         absl::StripAsciiWhitespace(equals == std::string::npos ? "" : text.substr(equals + 1)));
     if (equals == 0 || sql.empty()) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "--check ", text, ": write DATABASE=SQL, such as 'app=SELECT count(*) > 0 FROM orders'"));
+          "--check ", text, ": write DATABASE=SQL, such as 'app=SELECT count(*) > 0 FROM orders'",
+          ", or for Redis '0=EXISTS orders'"));
     }
     out.push_back({text.substr(0, equals), sql});
   }
@@ -73,13 +77,56 @@ absl::Status CheckJobIsNoCopy(const Program& program) {
       ", and would write into that cluster's backups. Run `helm upgrade` here with a backup.url of its own"));
 }
 
+// The server's parameters in a drill of Redis. Also refuses the other engine's flags.
+absl::StatusOr<std::map<std::string, std::string>> DrillParameters(const BackupFlags& flags,
+                                                                   const Archive& archive) {
+  if (archive.of_redis && (flags.with_dump || !flags.user.empty()))
+    return absl::InvalidArgumentError("--dump and --superuser are for PostgreSQL; leave them out");
+  if (!archive.of_redis && !flags.parameters.empty())
+    return absl::InvalidArgumentError("--parameter is for Redis and Valkey; leave it out");
+  std::map<std::string, std::string> out;
+  for (const char* name : {"loadmodule", "databases", "proto-max-bulk-len"})
+    if (archive.config && archive.config->redis.parameters.contains(name))
+      out[name] = archive.config->redis.parameters.at(name);
+  for (const std::string& text : flags.parameters) {
+    const size_t equals = text.find('=');
+    if (equals == std::string::npos)
+      return absl::InvalidArgumentError("--parameter " + text + ": write NAME=VALUE");
+    out[text.substr(0, equals)] = text.substr(equals + 1);
+  }
+  if (const std::string wrong = engine::redis::CheckParameters(out); !wrong.empty())
+    return absl::InvalidArgumentError(wrong);
+  return out;
+}
+
+absl::Status StartOwnShim(const BackupFlags& flags, const Archive& archive, backup::PrivateShim* shim) {
+  std::string bin_dir = flags.bin_dir;
+  if (bin_dir.empty() && archive.config)
+    bin_dir = archive.of_redis ? archive.config->redis.bin_dir : archive.config->postgresql.bin_dir;
+  if (flags.to.empty() || bin_dir.empty()) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("give --in DIRECTORY with room for the data and, without a configuration, ",
+                     archive.of_redis ? "the server's folder: --bin-dir /usr/bin"
+                                      : "PostgreSQL's programs: --bin-dir /usr/lib/postgresql/18/bin"));
+  }
+  const engine::Description* kind = &engine::kPostgresql;
+  if (archive.of_redis)
+    kind = access((bin_dir + "/valkey-server").c_str(), X_OK) == 0 ? &engine::kValkey : &engine::kRedis;
+  if (archive.of_redis && archive.config && flags.bin_dir.empty()) kind = archive.config->engine;
+  return shim->Start(AbsolutePath(flags.to), AbsolutePath(bin_dir), *kind);
+}
+
+std::string Evidence(const backup::DrillResult& r) {
+  if (r.keys >= 0) return absl::StrCat("the server loaded ", r.keys, " keys");
+  return r.blocks == 0 ? "this cluster has no page checksums"
+                       : absl::StrCat("the checksums of all ", r.blocks, " pages are right");
+}
+
 std::string DescribeDrill(const backup::DrillResult& r) {
-  std::string out =
-      absl::StrCat("proven: ", r.target_ms == 0 ? "the newest state" : FormatUtcSeconds(r.target_ms),
-                   " was restored from ", r.backup, " in ",
-                   FormatSeconds(static_cast<double>(r.restored_ms) / 1000), " (", Bytes(r.bytes), "); ",
-                   r.blocks == 0 ? "this cluster has no page checksums"
-                                 : absl::StrCat("the checksums of all ", r.blocks, " pages are right"));
+  std::string out = absl::StrCat(
+      "proven: ", r.target_ms == 0 ? "the newest state" : FormatUtcSeconds(r.target_ms),
+      " was restored from ", r.backup, " in ", FormatSeconds(static_cast<double>(r.restored_ms) / 1000), " (",
+      Bytes(r.bytes), "); ", Evidence(r));
   if (r.checks > 0)
     absl::StrAppend(&out, "; ", r.checks, r.checks == 1 ? " check" : " checks", " answered true");
   if (!r.dump.empty()) absl::StrAppend(&out, "; the logical dump ", r.dump, " was made of the copy");
@@ -111,18 +158,11 @@ int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program&
   if (const absl::Status user = CheckUserOfDrill(*archive); !user.ok()) return FailVerb(kVerb, user, program);
   absl::StatusOr<backup::Drill::Options> options = DrillOptions(flags, *archive);
   if (!options.ok()) return FailVerb(kVerb, options.status(), program);
+  const auto parameters = DrillParameters(flags, *archive);
+  if (!parameters.ok()) return FailVerb(kVerb, parameters.status(), program);
   backup::PrivateShim own;
   if (flags.shim.empty()) {
-    const std::string bin_dir =
-        flags.bin_dir.empty() && archive->config ? archive->config->postgresql.bin_dir : flags.bin_dir;
-    if (flags.to.empty() || bin_dir.empty()) {
-      return FailVerb(kVerb,
-                      absl::InvalidArgumentError(
-                          "give --in DIRECTORY with room for the data and, without a configuration, "
-                          "PostgreSQL's programs: --bin-dir /usr/lib/postgresql/18/bin"),
-                      program);
-    }
-    if (const absl::Status started = own.Start(AbsolutePath(flags.to), AbsolutePath(bin_dir)); !started.ok())
+    if (const absl::Status started = StartOwnShim(flags, *archive, &own); !started.ok())
       return FailVerb(kVerb, started, program);
     options->shim_socket = own.socket();
     options->socket_dir = own.socket_dir();
@@ -136,13 +176,15 @@ int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program&
   const OnInterrupt left("\nmainstay backup drill: interrupted; the next drill deletes its files\n");
   Progress progress(program, kVerb);
   backup::Drill drill(*options, archive->store.get());
-  const backup::DrillResult result = drill.Run([&](const backup::RestoreProgress& now) {
+  const auto on_progress = [&](const backup::RestoreProgress& now) {
     if (now.of == 0) {
       progress.SetActivity(Printable(now.doing));
     } else {
       progress.SetByteProgress(now.doing, now.stored_bytes, now.of);
     }
-  });
+  };
+  const backup::DrillResult result =
+      archive->of_redis ? RunRedisDrill(*archive, *options, *parameters, &progress) : drill.Run(on_progress);
   progress.Clear();
   if (IsMachineReadable(common)) *program.out << FormatMachineReadable(backup::ToJson(result), common);
   if (!result.problem.empty()) return FailVerb(kVerb, absl::DataLossError(result.problem), program);

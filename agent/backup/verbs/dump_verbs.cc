@@ -17,6 +17,9 @@
 namespace mainstay::ctl {
 namespace {
 
+constexpr char kNoDumpsOfRedis[] =
+    "logical dumps are for PostgreSQL; `mainstay restore --to DIR` gives the files of Redis";
+
 size_t Databases(const backup::DumpInfo& dump) {
   return static_cast<size_t>(
       std::count_if(dump.files.begin(), dump.files.end(), [](const auto& f) { return !f.database.empty(); }));
@@ -76,6 +79,7 @@ int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& 
   const std::string verb = "backup dump";
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, true, program);
   if (!archive.ok()) return FailVerb(verb, archive.status(), program);
+  if (archive->of_redis) return FailVerb(verb, absl::InvalidArgumentError(kNoDumpsOfRedis), program);
   const agent::Config& config = *archive->config;
   if (!config.engine->has_dumps)
     return FailVerb(verb, absl::InvalidArgumentError("dumps are for PostgreSQL only"), program);
@@ -91,6 +95,7 @@ int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program&
   const std::string verb = "backup fetch";
   const absl::StatusOr<Archive> archive = OpenArchive(flags, common, false, program);
   if (!archive.ok()) return FailVerb(verb, archive.status(), program);
+  if (archive->of_redis) return FailVerb(verb, absl::InvalidArgumentError(kNoDumpsOfRedis), program);
   const absl::StatusOr<std::vector<backup::DumpInfo>> dumps =
       backup::ReadDumps(archive->store.get(), archive->cluster, BootClock().Now() + kListPatience);
   if (!dumps.ok()) return FailVerb(verb, dumps.status(), program);

@@ -24,22 +24,6 @@ constexpr Duration kSwapPatience =
     std::chrono::minutes(5);  // the server stops, and starts with the other data
 constexpr char kWalMoves[] = "pg_wal moves into the data directory: ";
 
-// Fails unless this member is the primary, because the data are prepared on the primary's volumes.
-absl::Status RequirePrimary(const agent::Config& config, const CommonFlags& common, const Program& program) {
-  const Seeds seeds = FindSeeds(common, program);
-  if (!seeds.problem.empty()) return absl::InvalidArgumentError(seeds.problem);
-  const Cluster cluster =
-      Discover(seeds.addresses, false, std::min<Duration>(kPatience, common.timeout), seeds.tls);
-  if (!cluster.reachable()) return absl::UnavailableError(UnreachableMessage(seeds, cluster));
-  if (cluster.leader == config.name) return absl::OkStatus();
-  if (cluster.leader.empty())
-    return absl::FailedPreconditionError("there is no primary now; see `mainstay status`");
-  return absl::FailedPreconditionError(absl::StrCat("this is ", config.name, "; run it beside the primary, ",
-                                                    cluster.leader, ": with Kubernetes `kubectl exec ",
-                                                    cluster.leader,
-                                                    " -c mainstay -- mainstay restore --in-place ...`"));
-}
-
 // Lists all folders of the previous data:
 // deleting only the data directory would leave WAL and tablespaces on their volumes.
 void PrintFormerData(const agent::Config& config, const Program& program) {
@@ -72,6 +56,35 @@ absl::Status PrepareRestore(const backup::InPlace::Options& member, const std::s
                                                    : "; " + std::string(kWalMoves) + restore.why_wal_moves())
                << (restore.warning().empty() ? "" : "; " + restore.warning()) << "\n";
   return absl::OkStatus();
+}
+
+absl::Status RequirePrimary(const agent::Config& config, const CommonFlags& common, const Program& program) {
+  const Seeds seeds = FindSeeds(common, program);
+  if (!seeds.problem.empty()) return absl::InvalidArgumentError(seeds.problem);
+  const Cluster cluster =
+      Discover(seeds.addresses, false, std::min<Duration>(kPatience, common.timeout), seeds.tls);
+  if (!cluster.reachable()) return absl::UnavailableError(UnreachableMessage(seeds, cluster));
+  if (cluster.leader == config.name) return absl::OkStatus();
+  if (cluster.leader.empty())
+    return absl::FailedPreconditionError("there is no primary now; see `mainstay status`");
+  return absl::FailedPreconditionError(absl::StrCat("this is ", config.name, "; run it beside the primary, ",
+                                                    cluster.leader, ": with Kubernetes `kubectl exec ",
+                                                    cluster.leader,
+                                                    " -c mainstay -- mainstay restore --in-place ...`"));
+}
+
+int SwapInRestored(const agent::Config& config, int64_t target_ms, const std::string& request_id,
+                   const CommonFlags& common, const Program& program) {
+  *program.out << "The data of " << FormatUtcMillis(target_ms)
+               << " are ready: the database stops and starts with them.\n"
+               << std::flush;
+  rpc::AdminCommand command;
+  command.verb = rpc::AdminVerb::kRestoreData;
+  command.target = config.name;
+  command.job = request_id;
+  CommonFlags patient = common;
+  patient.timeout = std::max<Duration>(common.timeout, kSwapPatience);
+  return RunAdminVerb(command, patient, program);
 }
 
 absl::Status CheckConsent(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
@@ -111,15 +124,7 @@ absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::Re
     return prepared;
   }
   if (!restore.warning().empty()) *program.err << "WARNING: " << restore.warning() << "\n";
-  *program.out << "The data of " << FormatUtcMillis(plan.target_ms)
-               << " are ready: the database stops and starts with them.\n"
-               << std::flush;
-  rpc::AdminCommand command;
-  command.verb = rpc::AdminVerb::kRestoreData;
-  command.target = config.name;
-  CommonFlags patient = common;
-  patient.timeout = std::max<Duration>(common.timeout, kSwapPatience);
-  const int code = RunAdminVerb(command, patient, program);
+  const int code = SwapInRestored(config, plan.target_ms, "", common, program);
   if (code == kExitOk) PrintFormerData(config, program);
   return code;
 }

@@ -19,6 +19,12 @@ namespace mainstay::ctl {
 // because later writes are lost.
 absl::Status CheckConsent(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 
+// Fails unless this member is the primary, because the data are prepared on the primary's volumes.
+absl::Status RequirePrimary(const agent::Config& config, const CommonFlags& common, const Program& program);
+// Asks the agent to open the data that `request_id` prepared ("": any). Returns the exit code.
+int SwapInRestored(const agent::Config& config, int64_t target_ms, const std::string& request_id,
+                   const CommonFlags& common, const Program& program);
+
 // Returns the exit code once the agent was asked to swap the data, or after ^C; before that, the error.
 absl::StatusOr<int> RestoreInPlace(const agent::Config& config, const backup::RestorePlan& plan,
                                    store::ObjectStore* store, const CommonFlags& common,

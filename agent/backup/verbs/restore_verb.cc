@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/backup_forecast.h"
 #include "agent/backup/verbs/backup_user.h"
+#include "agent/backup/verbs/redis_restore.h"
 #include "agent/backup/verbs/restore_in_place.h"
 #include "agent/backup/verbs/restore_to.h"
 #include "lib/backup/postgres/server/in_place.h"
@@ -61,6 +62,15 @@ int RunRestore(const BackupFlags& flags, const CommonFlags& common, const Progra
   if (!archive.ok()) return FailVerb("restore", archive.status(), program);
   if (const absl::Status user = CheckUserOfRestore(flags, *archive); !user.ok())
     return FailVerb("restore", user, program);
+  if (archive->of_redis) {
+    const absl::StatusOr<int> code = RunRedisRestore(*archive, flags, target_ms, common, program);
+    return code.ok() ? *code : FailVerb("restore", WithRestoreAdvice(code.status()), program);
+  }
+  if (!flags.expiry.empty())
+    return FailVerb(
+        "restore",
+        absl::InvalidArgumentError("--expiry is for Redis and Valkey, and no backup of those is there"),
+        program);
   const absl::StatusOr<backup::RestorePlan> plan = PlanFromArchive(
       *archive, target_ms, flags.backup, flags.in_place ? archive->config->postgresql.data_dir : "");
   if (!plan.ok()) return FailVerb("restore", plan.status(), program);

@@ -13,6 +13,7 @@
 #include "agent/backup/verbs/backup_list.h"
 #include "agent/backup/verbs/backup_verbs.h"
 #include "agent/backup/verbs/dump_verbs.h"
+#include "agent/backup/verbs/redis_restore.h"
 #include "agent/backup/verbs/restore_in_place.h"
 #include "agent/backup/verbs/restore_verb.h"
 #include "agent/backup/worker_process.h"
@@ -61,6 +62,8 @@ absl::Status DoBackup(const WorkerRequest& request, const Archive& archive, cons
 absl::Status DoExpire(const WorkerRequest& request, const Archive& archive) {
   const std::chrono::seconds keep(request.expire().keep_seconds());
   if (keep < kLeastKeep) return absl::InvalidArgumentError("backup.keep must be at least 1h");
+  if (archive.of_redis)
+    return ExpireRedis(archive, {request.member().data_dir()}, keep, /*before_newest=*/true);
   return ExpireBackups(archive, request.member().data_dir(), request.expire().archive(), keep,
                        /*before_newest=*/true);
 }
@@ -96,6 +99,34 @@ absl::Status DoRestore(const WorkerRequest& request, const Archive& archive, con
       PrepareRestore(MemberOf(request), job.request_id(), plan, archive.store.get(), program));
 }
 
+absl::Status DoRedisRestore(const WorkerRequest& request, const RedisMember& member, const Archive& archive,
+                            const Program& program) {
+  const WorkerRequest::Target& asked = request.has_preview() ? request.preview() : request.restore().target();
+  const bool bootstrap = request.restore().bootstrap();
+  if (asked.time_ms() <= 0 && !bootstrap)
+    return absl::InvalidArgumentError("a restore in place needs a time");
+  const backup::redis::Target target{.time_ms = asked.time_ms(), .backup = asked.backup()};
+  RedisRestore restore(archive, asked.shift_expiry(), program);
+  MAINSTAY_RETURN_IF_ERROR(bootstrap ? restore.Plan(target) : restore.PlanInPlace(member, target));
+  MAINSTAY_RETURN_IF_ERROR(restore.Describe("", request.has_preview()));
+  return request.has_preview() ? absl::OkStatus()
+                               : restore.Prepare(member.data_dir, request.restore().request_id());
+}
+
+absl::Status DoRedisJob(const WorkerRequest& request, const Archive& archive, const Program& program) {
+  const WorkerRequest::Login& own = request.member().redis();
+  const RedisMember member{request.member().data_dir(), own.host(), own.password_file()};
+  if (request.has_list()) return DoList(archive, program);
+  if (request.has_expire()) return DoExpire(request, archive);
+  if (!request.has_backup()) return DoRedisRestore(request, member, archive, program);
+  const WorkerRequest::Backup& job = request.backup();
+  backup::redis::SnapshotOptions options{.archive = job.archive()};
+  if (job.has_server())
+    options.sources = {
+        {job.server().host(), static_cast<uint16_t>(job.server().port()), member.password_file}};
+  return BackUpRedis(archive, member, options, RecipientsOf(request), {}, program);
+}
+
 absl::StatusOr<WorkerRequest> ReadJob(int job_fd) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes, ReadFd(job_fd, "the worker's job", kMaxJobBytes));
   WorkerRequest request;
@@ -105,12 +136,16 @@ absl::StatusOr<WorkerRequest> ReadJob(int job_fd) {
 }
 
 absl::Status DoJob(const WorkerRequest& request, const Program& program) {
+  if (request.has_clean_up() && request.member().has_redis())
+    return RemovePreparedRedis(request.member().data_dir());
   if (request.has_clean_up()) return backup::InPlace(MemberOf(request), {}, nullptr).RemoveLeftovers();
   const WorkerRequest::Storage& storage = request.storage();
   Archive archive;
   archive.cluster = storage.cluster();
   archive.options = {storage.url(), storage.credentials(), storage.ca()};
   MAINSTAY_RETURN_IF_ERROR(OpenStorage(storage.identity(), &archive));
+  archive.of_redis = request.member().has_redis();
+  if (archive.of_redis) return DoRedisJob(request, archive, program);
   switch (request.job_case()) {
     case WorkerRequest::kBackup:
       return DoBackup(request, archive, program);

@@ -45,6 +45,10 @@ struct BackupInfo {
   uint32_t end_timeline = 0;                 // of `end`; 0: an earlier release did not record it
   // Of the recipients that it is encrypted for (KeyFingerprints); an earlier release recorded none.
   std::vector<std::string> keys;
+  // Only in status and listings, for a snapshot of Redis: its server, and the end of its upload. `start` and
+  // `end` are then its replication offset.
+  std::string snapshot_of;
+  int64_t stored_ms = 0;
 
   bool encrypted() const;
   std::vector<std::string> Tablespaces() const;  // the OIDs of those outside the data directory, sorted

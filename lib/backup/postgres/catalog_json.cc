@@ -44,6 +44,28 @@ absl::StatusOr<BackupStream> ReadStream(const JsonView& view) {
   return out;
 }
 
+absl::Status ReadPlace(const JsonView& view, BackupInfo* out) {
+  MAINSTAY_ASSIGN_OR_RETURN(out->snapshot_of, view.StringOr("snapshot_of", 128, ""));
+  if (!out->snapshot_of.empty() && IsId(out->id) && IsReplicationId(out->archive)) {
+    MAINSTAY_ASSIGN_OR_RETURN(out->end, view.Uint("offset", UINT64_MAX));
+    out->start = out->end;
+    return absl::OkStatus();
+  }
+  out->snapshot_of.clear();
+  if (!IsId(out->id) || !IsId(out->archive))
+    return view.Wrong("backup", "a name such as 20261224t001500z_7f3a");
+  MAINSTAY_ASSIGN_OR_RETURN(out->start, Position(view, "start"));
+  MAINSTAY_ASSIGN_OR_RETURN(out->end, Position(view, "end"));
+  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t timeline, view.Uint("timeline", UINT32_MAX));
+  out->timeline = static_cast<uint32_t>(timeline);
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t end_timeline, view.IntOr("end_timeline", 0, UINT32_MAX, 0));
+  out->end_timeline = static_cast<uint32_t>(end_timeline);
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t version, view.Int("server_version", 130000, 999999));
+  out->server_version = static_cast<int>(version);
+  if (out->timeline == 0 || out->end < out->start) return view.Wrong("end", "a position after `start`");
+  return absl::OkStatus();
+}
+
 OrderedJson StreamJson(const BackupStream& s) {
   OrderedJson out = {
       {"name", s.name}, {"parts", s.parts}, {"bytes", s.bytes}, {"stored_bytes", s.stored_bytes}};
@@ -138,6 +160,11 @@ std::string ToJson(const BackupInfo& info) {
                       {"ended", FormatUtcMillis(info.ended_ms)},
                       {"server_version", info.server_version},
                       {"from_standby", info.from_standby}};
+  if (!info.snapshot_of.empty()) {
+    for (const char* of_wal : {"start", "end", "timeline", "server_version"}) json.erase(of_wal);
+    json["snapshot_of"] = info.snapshot_of;
+    json["offset"] = info.end;
+  }
   if (info.end_timeline != 0) json["end_timeline"] = info.end_timeline;
   if (!info.keys.empty()) json["keys"] = info.keys;
   json["streams"] = OrderedJson::array();
@@ -157,21 +184,12 @@ absl::StatusOr<BackupInfo> ParseBackupInfo(absl::string_view text) {
   BackupInfo out;
   MAINSTAY_ASSIGN_OR_RETURN(out.id, view.String("backup", 64));
   MAINSTAY_ASSIGN_OR_RETURN(out.archive, view.String("archive", 64));
-  if (!IsId(out.id) || !IsId(out.archive))
-    return view.Wrong("backup", "a name such as 20261224t001500z_7f3a");
-  MAINSTAY_ASSIGN_OR_RETURN(out.start, Position(view, "start"));
-  MAINSTAY_ASSIGN_OR_RETURN(out.end, Position(view, "end"));
-  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t timeline, view.Uint("timeline", UINT32_MAX));
-  out.timeline = static_cast<uint32_t>(timeline);
-  MAINSTAY_ASSIGN_OR_RETURN(const int64_t end_timeline, view.IntOr("end_timeline", 0, UINT32_MAX, 0));
-  out.end_timeline = static_cast<uint32_t>(end_timeline);
+  MAINSTAY_RETURN_IF_ERROR(ReadPlace(view, &out));
   if (view.Has("keys")) {
     MAINSTAY_ASSIGN_OR_RETURN(out.keys, view.Strings("keys", kMaxKeys, 64));
   }
   MAINSTAY_ASSIGN_OR_RETURN(out.started_ms, ReadTime(view, "started"));
   MAINSTAY_ASSIGN_OR_RETURN(out.ended_ms, ReadTime(view, "ended"));
-  MAINSTAY_ASSIGN_OR_RETURN(const int64_t version, view.Int("server_version", 130000, 999999));
-  out.server_version = static_cast<int>(version);
   MAINSTAY_ASSIGN_OR_RETURN(out.from_standby, view.BoolOr("from_standby", false));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> streams, view.Array("streams", kMaxStreams));
   for (const JsonView& stream : streams) {
@@ -184,7 +202,6 @@ absl::StatusOr<BackupInfo> ParseBackupInfo(absl::string_view text) {
     MAINSTAY_ASSIGN_OR_RETURN(out.file_list, ReadStream(list));
   }
   MAINSTAY_RETURN_IF_ERROR(ReadIncrement(view, &out));
-  if (out.timeline == 0 || out.end < out.start) return view.Wrong("end", "a position after `start`");
   return out;
 }
 

@@ -68,6 +68,7 @@ std::string ToJson(const DrillResult& r) {
                       {"dump", r.dump},
                       {"again_in_seconds", r.again_ms / 1000}};
   if (!r.system_id.empty()) json["system_id"] = r.system_id;
+  if (r.keys >= 0) json["keys"] = r.keys;
   if (r.target_ms != 0) json["time"] = FormatUtcMillis(r.target_ms);
   return DumpJson(json) + "\n";
 }
@@ -96,6 +97,7 @@ absl::StatusOr<DrillResult> ParseDrillResult(absl::string_view text) {
   out.blocks = static_cast<uint64_t>(blocks);
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t checks, view.IntOr("checks", 0, 1000000, 0));
   out.checks = static_cast<int>(checks);
+  MAINSTAY_ASSIGN_OR_RETURN(out.keys, view.IntOr("keys", 0, INT64_MAX, -1));
   MAINSTAY_ASSIGN_OR_RETURN(out.dump, view.StringOr("dump", 64, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.problem, view.StringOr("problem", kMaxProblem, ""));
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t again, view.IntOr("again_in_seconds", 0, int64_t{1} << 40, 0));

@@ -30,6 +30,7 @@ struct DrillResult {
   std::string dump;      // id of the dump made from the copy; "": none
   std::string problem;   // "": all was well
   int64_t again_ms = 0;  // interval until the next drill is due; 0: unknown
+  int64_t keys = -1;     // Redis: that the server loaded
 };
 std::string ToJson(const DrillResult& result);
 absl::StatusOr<DrillResult> ParseDrillResult(absl::string_view text);

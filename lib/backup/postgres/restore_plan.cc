@@ -157,7 +157,7 @@ absl::StatusOr<ArchiveName> ParseArchiveName(absl::string_view text) {
   ArchiveName out{std::string(text.substr(0, slash)), ""};
   if (slash == absl::string_view::npos) return out;
   out.archive = std::string(text.substr(slash + 1));
-  if (IsId(out.archive)) return out;
+  if (IsId(out.archive) || IsReplicationId(out.archive)) return out;
   return absl::InvalidArgumentError(
       absl::StrCat("\"", text, "\" names no archive; write it as pg/20261224t001500z_7f3a"));
 }

@@ -49,9 +49,22 @@ struct ArchiveSummary {
   bool needs_primary = false;         // a standby's may begin in unusable WAL, or has other keys
   bool lost = false;                  // archive.json is, so no backup helps until a new archive begins
   bool unfinished = false;            // the next look should follow at once
+  // Of Redis:
+  uint64_t runs = 0;          // ArchiveStatus::runs at the look
+  bool outgrown = false;      // the stream after the newest backup is longer than that
+  Duration look_interval{};   // at least, for what a look costs
+  std::string other_cluster;  // that writes to the same place
 };
 
-class ArchiveSurvey {
+class Survey {
+ public:
+  virtual ~Survey() = default;
+  virtual absl::Status Look(const ArchiveStatus& archive, const std::vector<std::string>& keys,
+                            int64_t keep_since_ms) = 0;
+  virtual const ArchiveSummary& summary() const = 0;
+};
+
+class ArchiveSurvey : public Survey {
  public:
   ArchiveSurvey(store::ObjectStore* store, std::string cluster)
       : store_(store), cluster_(std::move(cluster)) {}
@@ -59,8 +72,8 @@ class ArchiveSurvey {
   // `archive` must have stored WAL on its timeline. `keys`: the KeyFingerprints of backup.recipients.
   // Backups that only serve times before `keep_since_ms` may vanish unremarked.
   absl::Status Look(const ArchiveStatus& archive, const std::vector<std::string>& keys,
-                    int64_t keep_since_ms);
-  const ArchiveSummary& summary() const { return summary_; }
+                    int64_t keep_since_ms) override;
+  const ArchiveSummary& summary() const override { return summary_; }
 
  private:
   struct Loss {

@@ -49,6 +49,8 @@ struct ArchiveStatus {
   std::string problem;      // of the last step; "": it went well
   int64_t failing_ms = 0;   // since when no step has gone well (Unix); 0: the last one did
   std::shared_ptr<const engine::postgres::Lineage> lineage;  // of the server; set while `active`
+  uint64_t runs = 0;            // Redis: rises whenever the stored stream goes on after a hole
+  bool snapshots_only = false;  // Redis 6.2
 };
 
 class WalArchiver {

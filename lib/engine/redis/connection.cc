@@ -172,6 +172,16 @@ absl::StatusOr<Reply> Connection::Read(MonoTime deadline) {
   }
 }
 
+absl::StatusOr<size_t> Connection::ReadRaw(char* buffer, size_t size, MonoTime deadline) {
+  while (open()) {
+    MAINSTAY_RETURN_IF_ERROR(Wait(false, deadline));
+    const ssize_t n = recv(context_->fd, buffer, size, 0);
+    if (n > 0) return static_cast<size_t>(n);
+    if (n == 0 || (errno != EAGAIN && errno != EINTR)) break;
+  }
+  return Broken("reading");
+}
+
 absl::Status Connection::Send(const std::vector<Command>& commands, MonoTime deadline) {
   if (context_ == nullptr) return absl::UnavailableError("redis: not connected");
   for (const Command& command : commands) {

@@ -62,6 +62,8 @@ class Connection {
   absl::Status Send(const std::vector<Command>& commands, MonoTime deadline);
   absl::StatusOr<std::vector<Reply>> Receive(MonoTime deadline);
   size_t owed() const { return context_ == nullptr ? 0 : owed_; }  // outstanding replies
+  // In place of Receive: at least one byte as it comes, for a replication stream.
+  absl::StatusOr<size_t> ReadRaw(char* buffer, size_t size, MonoTime deadline);
 
  private:
   absl::Status Open(redisContext* context, MonoTime deadline);

@@ -14,6 +14,8 @@
 
 namespace mainstay::engine::redis {
 
+inline constexpr char kBeforeRestore[] = "before-restore-";  // a folder; Unix time in milliseconds follows
+
 class DataDir {
  public:
   explicit DataDir(const Instance& instance)
@@ -34,6 +36,13 @@ class DataDir {
   absl::Status PutDamagedAside();
   absl::Status PutDamagedBack();  // damaged() must have a value
   absl::Status PutPriorAside();
+
+  // The restored files take the place of the present ones (restore.cc).
+  std::string PathOf(const std::string& entry) const { return options_.data_dir + "/" + entry; }
+  bool Swapping() const;
+  absl::Status BeginSwap();
+  absl::Status CommitSwap(const DataState& next);
+  absl::Status UndoSwap();
 
   // The state of the files in kDamagedFolder, while a resync replaces them.
   const std::optional<DataState>& damaged() const { return damaged_; }

@@ -74,7 +74,7 @@ election::DbReport RedisEngine::Probe(MonoTime deadline) {
   BeginOperation();
   election::DbReport report;
   report.at = BootClock().Now();
-  if (const absl::Status held = dir_.Load(); !held.ok()) {
+  if (const absl::Status held = LoadData(deadline); !held.ok()) {
     Log(LogLevel::kError, "redis", "cannot determine which data this member has", {{"error", held}});
     return report;
   }

@@ -26,6 +26,8 @@
 
 namespace mainstay::engine::redis {
 
+struct RestoredNote;
+
 class RedisEngine : public Engine {
  public:
   // InvalidArgument: the options are not usable. FailedPrecondition: another agent holds this data directory.
@@ -35,6 +37,7 @@ class RedisEngine : public Engine {
   // Takes effect at the next Reload, except for settings that the server refuses (Details.problems). Any
   // thread. InvalidArgument names the settings that Mainstay itself refuses; nothing changes then.
   absl::Status Configure(Settings settings);
+  void AdmitBackups(bool admit) { server_.AdmitBackups(admit); }  // any thread
 
   election::DbReport Probe(MonoTime deadline) override;
   Details LastDetails() override { return board_.Read(); }
@@ -53,6 +56,7 @@ class RedisEngine : public Engine {
   absl::Status Reload(MonoTime deadline) override;
   absl::Status Restart(MonoTime deadline) override;
   absl::Status Reinit(MonoTime deadline) override;
+  absl::Status FindRestored(const std::string& prepared_by, MonoTime deadline) override;
   void Members(const std::vector<election::Member>& members) override { board_.SetMembers(members); }
   void Cancel() override;
 
@@ -72,6 +76,13 @@ class RedisEngine : public Engine {
   absl::StatusOr<Info> OpenForWrites(election::Epoch epoch, bool failing_over, MonoTime deadline);
   absl::Status AdmitReplicas(election::Epoch epoch, MonoTime deadline);
   absl::StatusOr<LogEnd> Opened(election::Epoch epoch, const Info& info);
+
+  // restore.cc
+  absl::Status LoadData(MonoTime deadline);
+  absl::StatusOr<RestoredNote> CheckRestored(MonoTime deadline);
+  absl::Status SaveAndStop(MonoTime deadline);
+  absl::Status PutRestored(DataState next, MonoTime deadline);
+  absl::Status BootstrapByRestore(const DataState& next, MonoTime deadline);
 
   // follow.cc
   absl::Status Attach(const Target& target, MonoTime deadline);

@@ -98,7 +98,7 @@ absl::Status RedisEngine::Resync(const Target& target, const Info& info, bool ha
 absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch epoch,
                                  const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   // A restarted agent did not see that this member was primary.
   if (options_.known_address && data_.epoch != 0 && data_.following == 0 && !data_.unopened)
     clients_.OnPrimary();

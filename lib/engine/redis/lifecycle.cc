@@ -163,7 +163,7 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
 
 absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running()) return LogEnd{data_.floor, 0, false};
   // A server that computes gets half of the time to end its command: only a handover is sure to lose nothing.
@@ -193,7 +193,7 @@ absl::Status RedisEngine::Kill(MonoTime deadline) {
   BeginOperation();
   // Demote the server before calling the shim: a hung shim kills nothing, and the server would keep accepting
   // writes while we wait for it.
-  absl::Status fenced = dir_.Load();
+  absl::Status fenced = LoadData(deadline);
   if (fenced.ok()) fenced = CloseToClients(std::min(deadline, BootClock().Now() + milliseconds(300)));
   if (fenced.ok()) return fenced;
   if (!absl::IsUnavailable(fenced))
@@ -218,7 +218,7 @@ absl::Status RedisEngine::Reload(MonoTime deadline) {
 
 absl::Status RedisEngine::Restart(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   MAINSTAY_RETURN_IF_ERROR(session_.CheckAnswers(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
   if (info.replication.has_value() && info.replication->role == Role::kPrimary)
@@ -240,7 +240,7 @@ absl::Status RedisEngine::Restart(MonoTime deadline) {
 
 absl::Status RedisEngine::Reinit(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) {
     MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "replication"));

@@ -82,6 +82,8 @@ void DataDir::SeeOldFolders() {
     if (IsOld(name))
       warnings.push_back(
           absl::StrCat(path, " has the data from before this member joined the cluster: ", kDelete));
+    if (name.starts_with(kBeforeRestore))
+      warnings.push_back(absl::StrCat(path, " has the data from before a restore: ", kDelete));
     if (name == kDamagedFolder)
       warnings.push_back(absl::StrCat(
           path, " has saved data with which ", options_.program, " did not start: ",

@@ -7,6 +7,7 @@
 #include "lib/base/result.h"
 #include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/info/names.h"
 #include "lib/engine/redis/passwords.h"
 
 namespace mainstay::engine::redis {
@@ -17,7 +18,7 @@ constexpr Duration kBusyAfter = milliseconds(400);
 
 absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   // A first resync that never completed left no cluster data here. After a reinit that was only requested,
   // the data to be discarded are still here.
   const bool copying = data_.reinit && data_.nonce.empty();
@@ -45,13 +46,13 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   data.cluster_id = RandomHex(8);
   data.nonce = RandomHex(8);
   data.unopened = true;
-  MAINSTAY_RETURN_IF_ERROR(dir_.Save(data));
+  MAINSTAY_RETURN_IF_ERROR(options_.restore ? BootstrapByRestore(data, deadline) : dir_.Save(data));
   return data.cluster_id;
 }
 
 absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memory, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   MAINSTAY_RETURN_IF_ERROR(TakeDamagedBack(deadline));
   if (data_.cluster_id.empty() || data_.reinit) {
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
@@ -104,6 +105,9 @@ absl::StatusOr<Info> RedisEngine::OpenForWrites(election::Epoch epoch, bool fail
   const Settings settings = guard_.Active();
   std::vector<Command> commands = {{"REPLICAOF", "NO", "ONE"}};
   if (failing_over) commands.insert(commands.begin(), Command{"FAILOVER", "ABORT"});  // somebody else's
+  // A recorder that took this server for a replica would count for min-replicas-to-write. Upkeep makes the user
+  // again.
+  if (server_.admits_backups()) commands.push_back({"ACL", "DELUSER", kBackupUser});
   if (WantsAof(settings)) {
     // No replica is connected yet, so min-replicas-to-write would refuse the mark too.
     const auto least = [](int32_t n) {
@@ -130,7 +134,7 @@ absl::StatusOr<Info> RedisEngine::OpenForWrites(election::Epoch epoch, bool fail
 
 absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
   board_.SetMembers(op.peers);
   MAINSTAY_ASSIGN_OR_RETURN(Info info, server_.Ready(deadline));
@@ -173,7 +177,13 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
 // in-memory data are lost, and the saved files must first be compared with the other members' data.
 absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
+  if (op.restored) {
+    MAINSTAY_RETURN_IF_ERROR(PutRestored(
+        {.cluster_id = data_.cluster_id, .nonce = data_.nonce, .epoch = op.epoch, .term = op.epoch},
+        deadline));
+    return Promote(op, deadline);
+  }
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (!state.running() && !data_.unopened)
     return absl::FailedPreconditionError(
@@ -189,7 +199,7 @@ absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, Mo
 // Called when a member joins and when the term's epoch rises; replicas then log in as the new epoch's user.
 absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, MonoTime deadline) {
   BeginOperation();
-  MAINSTAY_RETURN_IF_ERROR(dir_.Load());
+  MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   if (!op.sync.names.empty() || op.sync.k != 0)
     return absl::UnimplementedError(
         "Redis has no synchronous replication: set durability async (see docs/REDIS.md for its guarantees)");

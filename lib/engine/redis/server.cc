@@ -84,11 +84,14 @@ absl::StatusOr<Info> Server::Ready(MonoTime deadline) {
   for (;;) {
     absl::StatusOr<Info> info = FetchInfo(deadline);
     if (info.ok() && info->persistence.has_value() && info->replication.has_value() &&
-        !info->persistence->loading)
+        !info->persistence->loading) {
+      launched_ = false;
       return info;
+    }
     // Unavailable is retried, because the server listens only a moment after its start. Other errors are
-    // final.
-    if (!info.ok() && !absl::IsUnavailable(info.status())) return info.status();
+    // final, but for BUSY from a script in a restored file.
+    const bool script = launched_ && RedisCode(info.status()) == "BUSY";
+    if (!info.ok() && !absl::IsUnavailable(info.status()) && !script) return info.status();
     answered_ = answered_ || info.ok();
     if (info.ok()) {
       const PersistenceFacts facts = info->persistence.value_or(PersistenceFacts{});
@@ -110,11 +113,16 @@ absl::StatusOr<Info> Server::Ready(MonoTime deadline) {
 
 absl::Status Server::Launch(MonoTime deadline) {
   answered_ = false;
+  launched_ = true;
   Disconnect();
   return shim_.Start(shim::StartKind::kStandby, 0, deadline).status();
 }
 
 absl::Status Server::Stop(MonoTime deadline) {
+  // Or else the shutdown waits a few seconds for the recorder, which acknowledges nothing.
+  if (admits_backups_)
+    Ask({"ACL", "DELUSER", kBackupUser}, std::min(deadline, BootClock().Now() + milliseconds(200)))
+        .IgnoreError();
   Disconnect();
   const MonoTime clean_until =
       std::min(deadline - seconds(1), BootClock().Now() + guard_.Active().stop_timeout);

@@ -4,6 +4,7 @@
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_SERVER_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_SERVER_H_
 
+#include <atomic>
 #include <vector>
 
 #include "lib/engine/redis/connection.h"
@@ -40,6 +41,10 @@ class Server {
   const ServerVersion& version() const { return version_; }  // of the server that answered last
   bool answered() const { return answered_; }                // Ready saw the process of the last Launch load
 
+  // Whether it is to have the user of the backups. Any thread.
+  void AdmitBackups(bool admit) { admits_backups_ = admit; }
+  bool admits_backups() const { return admits_backups_; }
+
  private:
   absl::Status Connect(MonoTime deadline);
 
@@ -52,6 +57,8 @@ class Server {
   Connection control_{&canceller_}, probe_{&canceller_};
   ServerVersion version_;
   bool answered_ = false;
+  bool launched_ = false;  // and not ready yet
+  std::atomic<bool> admits_backups_ = false;
 };
 
 // Whether the server failed by itself. A SIGKILL, such as the OOM killer's, says nothing about its files or

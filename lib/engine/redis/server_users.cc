@@ -173,6 +173,7 @@ void ServerUsers::RestoreAgentUser(MonoTime deadline) {
 
 // ACL LOAD, for one, deletes the replication user, which is in no file.
 absl::Status ServerUsers::KeepOwn(bool leads, bool reviewed, MonoTime deadline) {
+  if (admits_backups_ != server_.admits_backups()) own_.reset();
   NamedValues listed;
   if (own_.has_value()) {
     const absl::StatusOr<Reply> reply = server_.Ask({"ACL", "LIST"}, deadline);
@@ -190,9 +191,13 @@ absl::Status ServerUsers::KeepOwn(bool leads, bool reviewed, MonoTime deadline) 
     MAINSTAY_RETURN_IF_ERROR(Set(kSpareUser, SpareRules(own.password), deadline));
     MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
     MAINSTAY_RETURN_IF_ERROR(Set(kPeerUser, PeerRules(password), deadline));
+    admits_backups_ = server_.admits_backups();
+    if (admits_backups_) MAINSTAY_RETURN_IF_ERROR(Set(kBackupUser, BackupRules(password), deadline));
     if (leads) MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(data_.epoch, deadline));
     MAINSTAY_ASSIGN_OR_RETURN(const Reply reply, server_.Ask({"ACL", "LIST"}, deadline));
     listed = ReadAclReply(reply);
+    if (!admits_backups_ && listed.erase(kBackupUser) > 0)
+      MAINSTAY_RETURN_IF_ERROR(server_.Ask({"ACL", "DELUSER", kBackupUser}, deadline).status());
     own_ = OwnUsers(listed);
   }
   if (reviewed && sent_.has_value()) drift_.Observe(listed, *sent_);

@@ -70,6 +70,7 @@ class ServerUsers {
   std::optional<NamedValues> own_;  // Mainstay's, as the server listed them when they were set
   UserDrift drift_;
   MonoTime next_restore_;
+  bool admits_backups_ = false;  // when `own_` was set
 };
 
 }  // namespace mainstay::engine::redis

@@ -139,7 +139,10 @@ inline bool IsOverdue(const DrillView& d, int64_t unix_ms) {
   return d.again_ms != 0 && d.proven_ms != 0 && unix_ms - d.proven_ms > 2 * d.again_ms;
 }
 
-// PostgreSQL's archive on the storage (docs/BACKUP.md), as the primary's agent knows it. Times: Unix, 0: not
+inline constexpr char kSnapshotsOnly[] =
+    "Redis 6.2 gets snapshots only, so the seconds between them cannot be restored";
+
+// The archive on the storage (docs/BACKUP.md), as the primary's agent knows it. Times: Unix, 0: not
 // known or none.
 struct ArchiveView {
   std::string where;  // the storage, without credentials
@@ -178,6 +181,8 @@ struct ArchiveView {
   int64_t gap_from_ms = 0, gap_to_ms = 0;  // what was written in between cannot be restored
   bool gap_by_restore = false;             // somebody asked for it, and the next base backup ends it
   DrillView drill;
+  bool of_stream = false;  // Redis' replication stream takes the place of WAL
+  bool snapshots_only = false;
 };
 // An archiver that has not caught up yet is behind since its start, at least. 0: not known.
 inline int64_t BehindSince(const ArchiveView& a) { return a.complete_ms != 0 ? a.complete_ms : a.started_ms; }

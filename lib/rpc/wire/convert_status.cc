@@ -173,6 +173,7 @@ void ToProto(const ArchiveView& in, v1::Archive* out) {
   if (in.since_ms != 0 && in.uploaded_ms != 0) SetTime(in.uploaded_ms, out->mutable_restorable_to());
   out->set_idle(in.idle);
   out->set_overwrites(in.overwrites);
+  out->set_snapshots_only(in.snapshots_only);
   out->set_behind_bytes(in.flushed - std::min(in.flushed, in.stored));
   out->set_problem(in.problem);
   if (in.failing_ms != 0) SetTime(in.failing_ms, out->mutable_failing_since());

@@ -60,6 +60,9 @@ struct Options {
   std::function<std::string()> last_error;  // the last error in the server's log; may be empty
   // Asks for a switchover to `successor`, as an administrator would; like `told`.
   std::function<void(const election::Name& successor, const std::string& why)> switch_over;
+  // Fills kRestoredFolder for a new cluster; empty: that begins without data. It calls `wait` with its progress
+  // until it is done, and gives up if that fails.
+  std::function<absl::Status(const std::function<absl::Status(const std::string&)>& wait)> restore;
   Settings settings;
 };
 

@@ -265,11 +265,17 @@ AclUsers WhileLoading(AclUsers users) {
 
 // The least privileges that worked on 7.0.15: no key can be read, and only the probe's key written.
 AclRules AgentRules(const std::string& password) {
-  std::vector<std::string> out = {
-      "on",    absl::StrCat(">", password), "resetkeys", absl::StrCat("~", kProbeKey), "resetchannels",
-      "-@all",
-      "+set",  // with eval: position_marks.h
-      "+del"};
+  std::vector<std::string> out = {"on",
+                                  absl::StrCat(">", password),
+                                  "resetkeys",
+                                  absl::StrCat("~", kProbeKey),
+                                  "resetchannels",
+                                  "-@all",
+                                  "+set",  // with eval: position_marks.h
+                                  "+del",
+                                  absl::StrCat("&", kTimeChannel),
+                                  "+time",
+                                  "+@pubsub"};  // Redis 6.2 would refuse +spublish
   for (const char* command : {"ping",          "info",      "role",         "replicaof",   "failover",
                               "client",        "eval",      "config|get",   "config|set",  "acl|setuser",
                               "acl|deluser",   "acl|users", "acl|getuser",  "acl|log",     "slowlog",
@@ -281,6 +287,12 @@ AclRules AgentRules(const std::string& password) {
 
 AclRules SpareRules(const std::string& password) {
   return {"on", absl::StrCat(">", password), "resetkeys", "resetchannels", "-@all", "+acl|setuser"};
+}
+
+AclRules BackupRules(const std::string& password) {
+  AclRules out = PeerRules(password);
+  out.insert(out.end(), {"+psync", "+replconf"});
+  return out;
 }
 
 AclRules PeerRules(const std::string& password) {

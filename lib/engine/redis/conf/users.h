@@ -80,6 +80,7 @@ AclUsers WhileLoading(AclUsers users);
 AclRules AgentRules(const std::string& password);
 AclRules SpareRules(const std::string& password);
 AclRules PeerRules(const std::string& password);
+AclRules BackupRules(const std::string& password);
 AclRules ReplicationRules(const std::string& password);
 
 std::string FormatAcl(const AclUsers& users);

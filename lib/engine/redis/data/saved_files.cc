@@ -185,7 +185,9 @@ void CheckListed(const std::string& dir, absl::string_view line, AofFiles* out) 
   SavedBy by;
   if (type == "b") by = ReadSavedBy(absl::StrCat(dir, "/", file));
   if (type == "b") out->begun = by.begun;
-  out->empty = out->empty && (by.empty || st->size == 0) && out->state == FileState::kWhole;
+  // In a base that is no .rdb, commands may follow an empty snapshot.
+  out->empty = out->empty && ((by.empty && absl::EndsWith(file, ".rdb")) || st->size == 0) &&
+               out->state == FileState::kWhole;
   out->changed_ns = std::max(out->changed_ns, st->changed_ns);
 }
 
@@ -260,6 +262,13 @@ SavedBy ReadSavedBy(const std::string& path) {
   }
   out.empty = header.Ends();
   return out;
+}
+
+std::string RdbField(absl::string_view head, absl::string_view field) {
+  RdbHeader header(absl::ClippedSubstr(head, kMagic));
+  for (std::string name, value; header.Next(&name, &value);)
+    if (name == field) return value;
+  return "";
 }
 
 bool HoldData(const AofFiles& aof, const RdbFile& rdb) {

@@ -69,6 +69,8 @@ bool HoldData(const AofFiles& aof, const RdbFile& rdb);
 
 // Reads the header of an RDB file: dump.rdb, or the base of an AOF.
 SavedBy ReadSavedBy(const std::string& path);
+// A field of such a header, given the first bytes of the file; "": it has none.
+std::string RdbField(absl::string_view head, absl::string_view field);
 
 struct AofMark {
   int64_t seq = 0;    // of the newest file that is appended to; 0: there was none

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/engine/redis/info/names.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -180,6 +181,10 @@ absl::Status ReadReplica(const InfoLine& line, ReplicationFacts* out) {
                     NumberField(line.value, "offset", &replica.offset) &&
                     NumberField(line.value, "lag", &replica.lag);
   if (!good) return Odd(line.key, line.value);
+  if (*ip == kBackupUser) {
+    out->connected_replicas = std::max<int64_t>(out->connected_replicas, 1) - 1;
+    return absl::OkStatus();
+  }
   replica.ip = std::string(*ip);
   replica.state = std::string(*state);
   if (const auto channel = InfoField(line.value, "type"); channel.has_value())
@@ -261,6 +266,8 @@ absl::Status ReadLine(const InfoLine& line, Info* out) {
   if (s == "Replication") return ReadReplication(line, &*out->replication);
   if (s == "Keyspace") return ReadKeyspace(line, out);
   if (s == "Errorstats") return ReadError(line, out);
+  if (s == "Modules" && line.key == "module" && out->modules.size() < kMaxModules)
+    out->modules.emplace_back(InfoField(line.value, "name").value_or(""));
   if (s == "Cluster" && line.key == "cluster_enabled") {
     bool on = false;
     if (!ReadFlag(line.value, &on)) return Odd(line.key, line.value);

@@ -35,7 +35,8 @@ namespace mainstay::engine::redis {
 inline constexpr size_t kMaxInfoBytes = 4 << 20;
 inline constexpr size_t kMaxReplicas = 512;    // more are counted, not kept
 inline constexpr size_t kMaxDatabases = 1024;  // more are summed up, not kept
-inline constexpr size_t kMaxErrors = 128;      // more are summed up under "other"
+inline constexpr size_t kMaxModules = 128;
+inline constexpr size_t kMaxErrors = 128;  // more are summed up under "other"
 
 enum class Role : uint8_t { kUnknown, kPrimary, kReplica, kSentinel };
 const char* ToString(Role role);  // "primary"
@@ -123,7 +124,7 @@ struct ReplicationFacts {
   int64_t backlog_size = 0, backlog_first = 0, backlog_length = 0;
   int64_t good_replicas = -1;  // min_slaves_good_slaves; -1: min-replicas-to-write is off
 
-  // Of a primary:
+  // Of a primary, without the readers of backups:
   int64_t connected_replicas = 0;
   std::vector<ReplicaFacts> replicas;
 
@@ -159,6 +160,7 @@ struct Info {
   // Of section Keyspace, which names only databases that hold something.
   std::optional<int64_t> keys;  // of all of them
   std::vector<DatabaseFacts> databases;
+  std::vector<std::string> modules;       // their names
   std::map<std::string, int64_t> errors;  // errorstat_NOPERM -> {"NOPERM", n}
 };
 

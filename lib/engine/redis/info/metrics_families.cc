@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/engine/redis/info/info.h"
 #include "lib/engine/redis/info/metrics_parts.h"
+#include "lib/engine/redis/info/names.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -318,8 +319,20 @@ metrics::FamiliesPtr Families::Take() {
 
 InfoSummary AddInfo(absl::string_view text, const InfoOptions& options, Families* out) {
   InfoReader reader(options, out);
+  // The readers of backups are no replicas.
+  const std::string backups = absl::StrCat("ip=", kBackupUser, ",");
+  int64_t readers = 0;
+  for (size_t at = text.find(backups); at != absl::string_view::npos; at = text.find(backups, at + 1))
+    ++readers;
   // An oversized text is ignored here; the caller has rejected it before.
-  (void)ForEachInfoLine(text, [&](const InfoLine& line) { reader.Line(line); });
+  (void)ForEachInfoLine(text, [&](const InfoLine& line) {
+    if (int64_t count = 0;
+        line.key == "connected_slaves" && absl::SimpleAtoi(line.value, &count) && count >= readers) {
+      reader.Line({line.section, line.key, absl::StrCat(count - readers)});
+    } else if (!absl::StartsWith(line.value, backups)) {
+      reader.Line(line);
+    }
+  });
   return reader.Finish();
 }
 

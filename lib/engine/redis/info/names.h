@@ -3,6 +3,7 @@
 //   mainstay-agent                    the agent, over the unix socket
 //   mainstay-spare                    the agent too: may only restore mainstay-agent
 //   mainstay-peer                     agents of other members: may only read this server's status
+//   mainstay-backup                   with backup.url: agents that read the stream or a snapshot
 //   mainstay-repl-<cluster>-<epoch>   replicas: exists only in the primary of that epoch of that cluster
 //
 // The replication user fences terms from each other. A replica logs in with the cluster and epoch that it
@@ -22,10 +23,12 @@ namespace mainstay::engine::redis {
 inline constexpr char kAgentUser[] = "mainstay-agent";
 inline constexpr char kSpareUser[] = "mainstay-spare";
 inline constexpr char kPeerUser[] = "mainstay-peer";
+inline constexpr char kBackupUser[] = "mainstay-backup";  // also the address that it announces
 inline constexpr char kReplicationPrefix[] = "mainstay-repl-";
 inline constexpr char kReserved[] = "mainstay-";  // prefix of user names
 // This key never exists; deleting it proves that the server accepts writes.
 inline constexpr char kProbeKey[] = "mainstay:probe";
+inline constexpr char kTimeChannel[] = "mainstay:time";  // of the backups' time marks
 
 struct ReplicationUser {
   std::string cluster_id;  // [0-9a-f]{1,32}

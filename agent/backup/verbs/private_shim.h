@@ -2,12 +2,12 @@
 // with this process.
 //
 //   PrivateShim shim;
-//   MAINSTAY_RETURN_IF_ERROR(shim.Start("/space", bin_dir));
+//   MAINSTAY_RETURN_IF_ERROR(shim.Start("/space", bin_dir, engine::kRedis));
 //   ... shim.socket(), shim.data_dir() ...
 //
 // Thread rules: one thread; Start before the program has others.
-#ifndef MAINSTAY_LIB_BACKUP_POSTGRES_SERVER_PRIVATE_SHIM_H_
-#define MAINSTAY_LIB_BACKUP_POSTGRES_SERVER_PRIVATE_SHIM_H_
+#ifndef MAINSTAY_AGENT_BACKUP_VERBS_PRIVATE_SHIM_H_
+#define MAINSTAY_AGENT_BACKUP_VERBS_PRIVATE_SHIM_H_
 
 #include <sys/types.h>
 
@@ -16,6 +16,7 @@
 
 #include "absl/status/status.h"
 #include "lib/base/file.h"
+#include "lib/engine/description.h"
 
 namespace mainstay::backup {
 
@@ -28,7 +29,7 @@ class PrivateShim {
 
   // Creates `space`/mainstay-drill, after deleting what a killed drill left there. `bin_dir` holds the
   // server's programs. FailedPrecondition: another drill is running there, among other causes.
-  absl::Status Start(const std::string& space, const std::string& bin_dir);
+  absl::Status Start(const std::string& space, const std::string& bin_dir, const engine::Description& kind);
   std::string socket() const { return socket_dir_ + "/shim.sock"; }
   std::string socket_dir() const { return socket_dir_; }
   std::string data_dir() const { return folder_ + "/data"; }
@@ -45,4 +46,4 @@ class PrivateShim {
 
 }  // namespace mainstay::backup
 
-#endif  // MAINSTAY_LIB_BACKUP_POSTGRES_SERVER_PRIVATE_SHIM_H_
+#endif  // MAINSTAY_AGENT_BACKUP_VERBS_PRIVATE_SHIM_H_

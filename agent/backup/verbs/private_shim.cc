@@ -1,4 +1,4 @@
-#include "lib/backup/postgres/server/private_shim.h"
+#include "agent/backup/verbs/private_shim.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -23,17 +23,12 @@ constexpr Duration kLockPatience = std::chrono::seconds(1);
 constexpr Duration kShimPatience = std::chrono::seconds(10);
 constexpr Duration kShimPause = std::chrono::milliseconds(20);
 
-// Prefers the shim installed beside this program; otherwise it is looked up in PATH.
-std::string ShimProgram() {
-  std::error_code error;
-  const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe", error);
-  const std::filesystem::path beside = self.parent_path() / "mainstay-shim";
-  return !error && access(beside.c_str(), X_OK) == 0 ? beside.string() : "mainstay-shim";
-}
-
-}  // namespace
-
-absl::Status PrivateShim::Start(const std::string& space, const std::string& bin_dir) {
+absl::Status CheckServer(const std::string& bin_dir, const engine::Description& kind) {
+  if (kind.has_stream) {
+    if (access(absl::StrCat(bin_dir, "/", kind.name, "-server").c_str(), X_OK) == 0) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat("there is no program ", kind.name, "-server in ",
+                                                      bin_dir, "; --bin-dir names the folder"));
+  }
   if (geteuid() == 0) {
     return absl::FailedPreconditionError(
         "PostgreSQL does not run as root; run the drill as the database's user: sudo -u postgres mainstay "
@@ -44,6 +39,22 @@ absl::Status PrivateShim::Start(const std::string& space, const std::string& bin
         absl::StrCat("there is no program postgres in ", bin_dir,
                      "; --bin-dir names the folder, such as /usr/lib/postgresql/18/bin"));
   }
+  return absl::OkStatus();
+}
+
+// Prefers the shim installed beside this program; otherwise it is looked up in PATH.
+std::string ShimProgram() {
+  std::error_code error;
+  const std::filesystem::path self = std::filesystem::read_symlink("/proc/self/exe", error);
+  const std::filesystem::path beside = self.parent_path() / "mainstay-shim";
+  return !error && access(beside.c_str(), X_OK) == 0 ? beside.string() : "mainstay-shim";
+}
+
+}  // namespace
+
+absl::Status PrivateShim::Start(const std::string& space, const std::string& bin_dir,
+                                const engine::Description& kind) {
+  MAINSTAY_RETURN_IF_ERROR(CheckServer(bin_dir, kind));
   std::error_code error;
   const std::string at = std::filesystem::absolute(space, error).lexically_normal().string();
   absl::StatusOr<FileLock> lock =
@@ -60,6 +71,7 @@ absl::Status PrivateShim::Start(const std::string& space, const std::string& bin
   if (mkdtemp(sockets.data()) == nullptr) return ErrnoStatus(errno, "creating", sockets);
   socket_dir_ = sockets;
   std::vector<std::string> arguments = {ShimProgram(),
+                                        absl::StrCat("--engine=", kind.name),
                                         absl::StrCat("--socket=", socket()),
                                         absl::StrCat("--data-dir=", data_dir()),
                                         absl::StrCat("--bin-dir=", bin_dir),

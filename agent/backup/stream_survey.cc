@@ -1,0 +1,155 @@
+#include "agent/backup/stream_survey.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/rpc/api/status_view.h"
+
+namespace mainstay::agent {
+namespace {
+
+using backup::redis::History;
+using backup::redis::Window;
+
+constexpr Duration kLookPerRequest = std::chrono::seconds(10);
+constexpr uint64_t kLeastOutgrown = 1 << 30;  // bytes of stream; less is replayed in seconds
+constexpr int64_t kRestartGapMs = 24LL * 3600 * 1000;
+constexpr int64_t kStillWritesMs = 15LL * 60 * 1000;
+constexpr char kHole[] = "a part of the stream was not recorded in time, or is missing in the storage";
+constexpr char kRestarted[] = "the primary started from its files, or without data";
+
+// A snapshot that is ahead of the uploads joins the window before it soon.
+const Window* PresentWindow(const History& history, uint64_t stored) {
+  const auto found = std::find_if(history.windows.begin(), history.windows.end(),
+                                  [=](const Window& w) { return w.run.to >= stored; });
+  return found == history.windows.end() ? nullptr : &*found;
+}
+
+void FindGapBefore(const std::vector<History>& all, const History& own, const Window* present,
+                   backup::ArchiveSummary* out) {
+  const bool hole = !own.windows.empty() && present != &own.windows.front();
+  out->gap_to_ms = present == nullptr ? 0 : present->from_ms();
+  for (const History& history : all) {
+    if (history.origin().system_id != own.origin().system_id) continue;
+    for (const Window& window : history.windows)
+      if (present == nullptr || window.from_ms() < out->gap_to_ms)
+        out->gap_from_ms = std::max(out->gap_from_ms, window.to_ms());
+  }
+  if (out->gap_from_ms == 0 || (present != nullptr && out->gap_from_ms >= out->gap_to_ms)) return;
+  const backup::redis::Origin& first = own.links.back().archive->origin;
+  if (hole || !first.parent.empty()) {
+    out->gap = kHole;
+  } else if (first.restored_from == first.system_id) {
+    if (present == nullptr) out->gap = backup::kBeganByRestore;
+  } else if (present == nullptr || UnixMillis() - out->gap_to_ms < kRestartGapMs) {
+    out->gap = kRestarted;
+  }
+}
+
+std::string FindOtherWriter(const std::vector<History>& all, const History& own) {
+  const int64_t since_ms = std::max(own.origin().created_ms, UnixMillis() - kStillWritesMs);
+  for (const History& other : all) {
+    if (other.origin().system_id != own.origin().system_id && !other.runs.empty() &&
+        other.runs.back().complete_ms > since_ms)
+      return absl::StrCat("the archive ", other.origin().id);
+  }
+  return "";
+}
+
+void JudgeHistory(const History& history, const Window* present, const std::vector<std::string>& keys,
+                  backup::ArchiveSummary* out) {
+  if (present != nullptr) {
+    const backup::redis::Snapshot& newest = *history.windows.back().snapshots.back();
+    out->newest = ToBackupInfo(newest);
+    out->since_ms = present->from_ms();
+    out->outgrown = present->run.to > newest.offset + std::max(newest.stream.bytes, kLeastOutgrown);
+    if (newest.keys != keys)
+      out->need = {.cause = backup::BackupNeed::Cause::kOtherKeys, .why = "backup.recipients changed"};
+  }
+  std::string finding;
+  for (const History::Link& link : history.links) {
+    for (const auto& [id, problem] : link.archive->broken)
+      if (!problem.empty() && id > out->newest.id) finding = problem;
+  }
+  if (!finding.empty()) out->findings.push_back(finding);
+}
+
+}  // namespace
+
+backup::BackupInfo ToBackupInfo(const backup::redis::Snapshot& snapshot) {
+  return {.id = snapshot.id,
+          .archive = snapshot.archive,
+          .start = snapshot.offset,
+          .end = snapshot.offset,
+          .started_ms = snapshot.started_ms,
+          .ended_ms = snapshot.time_ms,
+          .from_standby = snapshot.from_replica,
+          .streams = {snapshot.stream},
+          .keys = snapshot.keys,
+          .snapshot_of = snapshot.server.version.ToString(),
+          .stored_ms = snapshot.ended_ms};
+}
+
+backup::Catalog ToListedCatalog(const backup::redis::Catalog& catalog) {
+  backup::Catalog out;
+  for (const History& history : Histories(catalog)) {
+    backup::ArchiveEntry& entry = out.archives.emplace_back();
+    entry.info = {.id = history.origin().id,
+                  .system_id = history.origin().system_id,
+                  .created_ms = history.links.back().archive->origin.created_ms};
+    if (!backup::redis::HasUsableStream(history.origin().server)) entry.info.reason = rpc::kSnapshotsOnly;
+    entry.info.segment = 1;  // new keys apply from the next byte on
+    entry.last_ms = entry.info.created_ms;
+    for (const backup::redis::Piece& run : history.runs) entry.wal_stored_bytes += run.stored_bytes;
+    for (const Window& window : history.windows) {
+      backup::RecoveryWindow listed{.first = entry.backups.size(),
+                                    .complete_ms = window.to_ms() + backup::kAfterTargetMs};
+      for (const backup::redis::Snapshot* snapshot : window.snapshots)
+        entry.backups.push_back(ToBackupInfo(*snapshot));
+      listed.last = entry.backups.size() - 1;
+      if (!history.runs.empty() && window.run.to < history.runs.back().to)
+        entry.missing = listed.missing = absl::StrCat("the stream from offset ", window.run.to, " on");
+      entry.windows.push_back(listed);
+      entry.last_ms = window.to_ms();
+    }
+  }
+  for (const backup::redis::StoredArchive& archive : catalog.archives) {
+    if (!archive.problem.empty()) out.damaged.push_back(archive.problem);
+    for (const auto& [id, problem] : archive.broken)
+      if (!problem.empty()) out.damaged.push_back(problem);
+  }
+  return out;
+}
+
+absl::Status StreamSurvey::Look(const backup::ArchiveStatus& archive, const std::vector<std::string>& keys,
+                                int64_t /*keep_since_ms*/) {
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::redis::Catalog catalog,
+                            backup::redis::ReadCatalog(store_, cluster_));
+  backup::ArchiveSummary next{.info = {.id = archive.archive},
+                              .runs = archive.runs,
+                              .look_interval = kLookPerRequest * static_cast<int64_t>(catalog.requests)};
+  if (const std::optional<History> history = FindHistory(catalog, archive.archive)) {
+    const std::vector<History> all = Histories(catalog);
+    const Window* present = PresentWindow(*history, archive.stored);
+    next.info.system_id = history->origin().system_id;
+    next.info.created_ms = history->links.back().archive->origin.created_ms;
+    next.other_cluster = FindOtherWriter(all, *history);
+    JudgeHistory(*history, present, keys, &next);
+    if (!archive.snapshots_only) FindGapBefore(all, *history, present, &next);
+  }
+  if (summary_.runs == next.runs && next.findings.empty()) {
+    if (next.newest.ended_ms < summary_.newest.ended_ms)
+      next.findings = {
+          absl::StrCat("the base backup ", summary_.newest.id, " or the stream after it is missing")};
+    if (next.newest.id.empty() && summary_.newest.id.empty()) next.findings = summary_.findings;
+  }
+  next.needs_backup = next.newest.id.empty() || !next.findings.empty() || !next.need.why.empty();
+  summary_ = std::move(next);
+  return absl::OkStatus();
+}
+
+}  // namespace mainstay::agent

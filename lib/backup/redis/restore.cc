@@ -1,0 +1,155 @@
+#include "lib/backup/redis/restore.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "lib/backup/object_reader.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::backup::redis {
+namespace {
+
+// It runs while the file loads, when nothing expires. No key comes or goes meanwhile, so SCAN repeats none.
+constexpr char kShiftScript[] = R"(
+local by = tonumber(ARGV[1])
+local function later(at) return string.format('%.0f', at + by) end
+local function shiftable(at) return at > 0 and at < 2 ^ 45 end
+local has_field_expiry = not redis.pcall('HPEXPIRETIME', 'mainstay:probe', 'FIELDS', 1, 'f').err
+local function shift_fields(key)
+  local cursor = '0'
+  repeat
+    local page = redis.call('HSCAN', key, cursor, 'COUNT', 1000, 'NOVALUES')
+    cursor = page[1]
+    for _, field in ipairs(page[2]) do
+      local at = redis.call('HPEXPIRETIME', key, 'FIELDS', 1, field)[1]
+      if shiftable(at) then redis.call('HPEXPIREAT', key, later(at), 'FIELDS', 1, field) end
+    end
+  until cursor == '0'
+end
+local db = 0
+while not redis.pcall('SELECT', db).err do
+  local cursor = '0'
+  repeat
+    local page = redis.call('SCAN', cursor, 'COUNT', 1000)
+    cursor = page[1]
+    for _, key in ipairs(page[2]) do
+      local at = redis.call('PEXPIRETIME', key)
+      if shiftable(at) then redis.call('PEXPIREAT', key, later(at)) end
+      if has_field_expiry and redis.call('TYPE', key).ok == 'hash' then shift_fields(key) end
+    end
+  until cursor == '0'
+  db = db + 1
+end
+)";
+
+std::string Encode(const std::vector<std::string>& command) {
+  std::string out = absl::StrCat("*", command.size(), "\r\n");
+  for (const std::string& word : command) absl::StrAppend(&out, "$", word.size(), "\r\n", word, "\r\n");
+  return out;
+}
+
+absl::Status CheckRead(const absl::Status& status, const std::string& name, uint64_t bytes,
+                       uint64_t expected) {
+  if (absl::IsNotFound(status)) return absl::DataLossError(status.message());
+  if (!status.ok() || bytes == expected) return status;
+  return absl::DataLossError(
+      absl::StrCat(name, " is damaged: it holds ", bytes, " bytes instead of ", expected));
+}
+
+}  // namespace
+
+absl::Status CheckCanShift(const RestorePlan& plan) {
+  if (HasUsableStream(plan.snapshot.server)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "lifetimes can be shifted only in backups of Redis 7 or later; restore with the expiry `keep`");
+}
+
+absl::Status Restore::ReadSnapshot(const Sink& sink) {
+  const std::string folder = plan_.root + plan_.snapshot.Folder();
+  uint64_t bytes = 0;
+  const absl::Status read =
+      ReadParts(store_, folder, SnapshotPartName, plan_.snapshot.stream,
+                {.on_read = [this](uint64_t n) { Count(n); }}, [&](absl::string_view piece) {
+                  bytes += piece.size();
+                  return sink ? sink(piece) : absl::OkStatus();
+                });
+  return CheckRead(read, folder, bytes, plan_.snapshot.stream.bytes);
+}
+
+absl::StatusOr<StreamCut> Restore::ReadStream(const Sink& sink) {
+  StreamScanner scanner(plan_.target_ms);
+  ObjectReader reader(store_, plan_.steps.size(), [this](size_t i) { return plan_.steps[i].object; },
+                      {.on_read = [this](uint64_t n) { Count(n); }});
+  for (const RestorePlan::Step& step : plan_.steps) {
+    uint64_t at = step.piece.from;
+    const Sink use = [&](absl::string_view bytes) -> absl::Status {
+      const uint64_t begin = std::exchange(at, at + bytes.size());
+      const uint64_t from = std::max(begin, step.from), to = std::min(at, step.to);
+      if (from >= to || scanner.done()) return absl::OkStatus();
+      bytes = bytes.substr(from - begin, to - from);
+      MAINSTAY_RETURN_IF_ERROR(scanner.Feed(bytes));
+      return sink ? sink(bytes) : absl::OkStatus();
+    };
+    const absl::Status read = reader.Next(use, true);
+    MAINSTAY_RETURN_IF_ERROR(
+        CheckRead(read, step.object, at - step.piece.from, step.piece.to - step.piece.from));
+    if (scanner.done()) break;
+  }
+  StreamCut out = scanner.cut();
+  out.databases = std::max({out.databases, plan_.snapshot.databases, plan_.snapshot.selected + 1});
+  return out;
+}
+
+absl::StatusOr<StreamCut> Restore::WriteFile(const std::string& path, bool shift) {
+  const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600));
+  if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
+  const Sink append = [&](absl::string_view bytes) {
+    sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);  // the disk works meanwhile; fsync has any error
+    return WriteFd(fd.get(), bytes, path);
+  };
+  const std::string select = Encode({"SELECT", absl::StrCat(plan_.snapshot.selected)});
+  MAINSTAY_RETURN_IF_ERROR(ReadSnapshot(append));
+  MAINSTAY_RETURN_IF_ERROR(append(select));
+  MAINSTAY_ASSIGN_OR_RETURN(const StreamCut cut, ReadStream(append));
+  if (ftruncate(fd.get(), static_cast<off_t>(plan_.snapshot.stream.bytes + select.size() + cut.bytes)) != 0)
+    return ErrnoStatus(errno, "cutting", path);
+  if (shift)
+    MAINSTAY_RETURN_IF_ERROR(append(Encode(
+        {"EVAL", kShiftScript, "0", absl::StrCat(std::max<int64_t>(0, UnixMillis() - plan_.time_ms()))})));
+  if (fsync(fd.get()) != 0) return ErrnoStatus(errno, "writing", path);
+  return cut;
+}
+
+// Never dump.rdb: with its replication id, the restored server would pass for a continuation of the old one.
+absl::StatusOr<StreamCut> Restore::WriteTo(const std::string& dir, bool shift) {
+  if (shift) MAINSTAY_RETURN_IF_ERROR(CheckCanShift(plan_));
+  MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
+  const std::string unfinished = absl::StrCat(dir, "/", kUnfinishedFile);
+  absl::StatusOr<StreamCut> cut = WriteFile(unfinished, shift);
+  if (!cut.ok()) {
+    unlink(unfinished.c_str());
+    return cut;
+  }
+  std::string path = absl::StrCat(dir, "/", engine::redis::kSingleAof);
+  if (engine::redis::HasAofFolder(plan_.snapshot.server.version)) {
+    const std::string folder = dir + "/appendonlydir", base = "appendonly.aof.1.base.aof";
+    path = absl::StrCat(folder, "/", base);
+    MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));
+    MAINSTAY_RETURN_IF_ERROR(
+        AtomicWriteFile(folder + "/appendonly.aof.manifest", absl::StrCat("file ", base, " seq 1 type b\n")));
+  }
+  if (rename(unfinished.c_str(), path.c_str()) != 0) return ErrnoStatus(errno, "moving", unfinished);
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(path)));
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(dir));
+  return cut;
+}
+
+}  // namespace mainstay::backup::redis

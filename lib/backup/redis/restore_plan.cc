@@ -1,0 +1,190 @@
+#include "lib/backup/redis/restore_plan.h"
+
+#include <map>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+
+namespace mainstay::backup::redis {
+namespace {
+
+struct Choice {
+  const History* history = nullptr;
+  const Window* window = nullptr;
+};
+
+int64_t NextSecond(int64_t ms) { return (ms + 999) / 1000 * 1000; }
+
+std::string Alternatives(const std::vector<History>& histories) {
+  constexpr size_t kShown = 3;
+  std::vector<std::string> ranges;
+  std::string damage;
+  for (const History& history : histories) {
+    for (const Window& window : history.windows) {
+      const int64_t from = NextSecond(window.from_ms());
+      ranges.push_back(FormatUtcSeconds(from) +
+                       (window.to_ms() > from ? " to " + FormatUtcSeconds(window.to_ms()) : ""));
+      if (ranges.size() > kShown) ranges.erase(ranges.begin());
+    }
+    for (const History::Link& link : history.links) {
+      if (!link.archive->problem.empty()) damage = link.archive->problem + "; ";
+      for (const auto& [id, problem] : link.archive->broken)
+        if (!problem.empty()) damage = problem + "; ";
+    }
+  }
+  if (ranges.empty()) return damage + "there is no whole base backup";
+  return absl::StrCat(damage, "these times can be restored: ", absl::StrJoin(ranges, ", "),
+                      " (`mainstay backup list` shows all)");
+}
+
+bool Covers(const Window& window, int64_t time_ms) {
+  if (time_ms < window.from_ms()) return false;
+  return time_ms <= std::max(window.to_ms(), NextSecond(window.from_ms()));
+}
+
+// Oldest first. Where there are only snapshots, the last one before the time serves.
+std::vector<Choice> ChoicesAt(const std::vector<History>& histories, int64_t time_ms) {
+  std::vector<Choice> covering, earlier;
+  for (const History& history : histories) {
+    for (const Window& window : history.windows) {
+      if (Covers(window, time_ms)) covering.push_back({&history, &window});
+      if (window.from_ms() <= time_ms) earlier.push_back({&history, &window});
+    }
+  }
+  const bool snapshots_only =
+      !earlier.empty() && !HasUsableStream(earlier.back().window->snapshots.back()->server);
+  return covering.empty() && snapshots_only ? earlier : covering;
+}
+
+// A cluster that began empty because restore.cluster was forgotten must not pass for the newest state.
+absl::Status CheckOneCluster(const Catalog& catalog, const std::vector<Choice>& choices) {
+  const std::set<std::string> own = Ancestry(catalog, choices.back().history->origin().system_id);
+  std::map<std::string, std::string> names;
+  bool others = false;
+  for (const Choice& choice : choices) {
+    const Origin& origin = choice.history->origin();
+    if (choice.history->windows.empty()) continue;
+    others = others || !own.contains(origin.system_id);
+    names[origin.system_id] =
+        absl::StrCat(catalog.root.substr(0, catalog.root.find('/') + 1), origin.id, " (until ",
+                     FormatUtcSeconds(choice.history->windows.back().to_ms()), ")");
+  }
+  if (!others) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "several clusters have written here; name one in --cluster or restore.cluster: ",
+      absl::StrJoin(names, ", ", [](std::string* out, const auto& name) { *out += name.second; })));
+}
+
+absl::StatusOr<Choice> Choose(const Catalog& catalog, const std::vector<History>& histories,
+                              int64_t time_ms) {
+  std::vector<Choice> choices;
+  if (time_ms != 0) {
+    choices = ChoicesAt(histories, time_ms);
+    if (choices.empty())
+      return absl::OutOfRangeError(
+          absl::StrCat(FormatUtcMillis(time_ms), " cannot be restored; ", Alternatives(histories)));
+  } else {
+    for (const History& history : histories) choices.push_back({&history, history.NewestState()});
+    if (choices.back().window == nullptr)
+      return absl::DataLossError(
+          absl::StrCat("the newest state cannot be restored, because a base backup or a part of the stream "
+                       "after it is missing in ",
+                       catalog.root, histories.back().origin().id, "; ", Alternatives(histories)));
+  }
+  MAINSTAY_RETURN_IF_ERROR(CheckOneCluster(catalog, choices));
+  return choices.back();
+}
+
+// Leaves only the window of that snapshot, and in it only the snapshot.
+absl::Status SelectSnapshot(const std::string& id, std::vector<History>* histories) {
+  const std::string others = Alternatives(*histories);
+  for (History& history : *histories) {
+    for (Window& window : history.windows)
+      std::erase_if(window.snapshots, [&](const Snapshot* s) { return s->id != id; });
+    std::erase_if(history.windows, [](const Window& window) { return window.snapshots.empty(); });
+  }
+  std::erase_if(*histories, [](const History& history) { return history.windows.empty(); });
+  if (!histories->empty()) return absl::OkStatus();
+  return absl::NotFoundError(absl::StrCat("there is no usable base backup ", id, "; ", others));
+}
+
+// Where pieces overlap, the older archive's serve: their names tell the time more closely.
+absl::Status AddSteps(store::ObjectStore* store, const Choice& choice, RestorePlan* plan) {
+  std::vector<std::pair<Piece, const History::Link*>> pieces;
+  uint64_t at = plan->snapshot.offset;
+  for (auto link = choice.history->links.rbegin(); link != choice.history->links.rend(); ++link) {
+    if (link->limit < at) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Piece> listed,
+                              ListPieces(store, plan->root + link->archive->origin.id, at));
+    for (const Piece& piece : listed)
+      if (piece.from <= link->limit && piece.stored_bytes > 0) pieces.emplace_back(piece, &*link);
+  }
+  std::stable_sort(pieces.begin(), pieces.end(),
+                   [](const auto& a, const auto& b) { return a.first.from < b.first.from; });
+  std::set<const Origin*> writers;
+  for (const auto& [piece, link] : pieces) {
+    if (piece.from > at) break;
+    const Origin& origin = link->archive->origin;
+    if (const uint64_t to = std::min(piece.to, link->limit); to > at) {
+      plan->steps.push_back(
+          {absl::StrCat(plan->root, origin.id, "/stream/", PieceName(piece)), piece, at, to});
+      at = to;
+      const bool wrote = plan->target_ms == 0 || origin.created_ms <= plan->target_ms;
+      if (wrote && writers.insert(&origin).second) plan->writers.push_back(origin.server);
+    }
+    plan->complete_ms = std::max(plan->complete_ms, piece.complete_ms);
+    if (plan->target_ms != 0 && piece.complete_ms >= plan->target_ms && piece.to <= link->limit)
+      return absl::OkStatus();
+  }
+  if (at >= choice.window->run.to) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("the stream at offset ", at, " was deleted meanwhile"));
+}
+
+}  // namespace
+
+uint64_t RestorePlan::stored_bytes() const {
+  uint64_t out = snapshot.stream.stored_bytes;
+  for (const Step& step : steps) out += step.piece.stored_bytes;
+  return out;
+}
+
+absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog& catalog,
+                                        const Target& target) {
+  std::vector<History> histories;
+  if (target.archive.empty()) {
+    histories = Histories(catalog);
+    std::set<std::string> own = Ancestry(catalog, target.system_id);
+    own.insert("");  // an archive that lost its archive.json
+    if (!target.system_id.empty())
+      std::erase_if(histories, [&](const History& h) { return !own.contains(h.origin().system_id); });
+  } else if (std::optional<History> named = FindHistory(catalog, target.archive)) {
+    histories.push_back(*std::move(named));
+  }
+  if (histories.empty())
+    return absl::NotFoundError(absl::StrCat(
+        "no backup", target.system_id.empty() ? "" : " of this cluster", " is in ", store->Describe(),
+        " under ", catalog.root, target.archive, "; check the storage's URL and the cluster's name"));
+  if (!target.backup.empty()) MAINSTAY_RETURN_IF_ERROR(SelectSnapshot(target.backup, &histories));
+  MAINSTAY_ASSIGN_OR_RETURN(const Choice choice, Choose(catalog, histories, target.time_ms));
+  const Snapshot& snapshot = *choice.window->SnapshotBefore(target.time_ms == 0 ? INT64_MAX : target.time_ms);
+  RestorePlan plan{.root = catalog.root,
+                   .target_ms = target.time_ms,
+                   .complete_ms = snapshot.time_ms,
+                   .snapshot = snapshot,
+                   .writers = {snapshot.server}};
+  for (const History::Link& link : choice.history->links) {
+    for (const auto& [id, problem] : link.archive->broken)
+      if (!problem.empty() && id.substr(0, kIdTime) >= snapshot.id.substr(0, kIdTime) &&
+          target.backup.empty())
+        plan.damage.push_back(problem);
+  }
+  MAINSTAY_RETURN_IF_ERROR(AddSteps(store, choice, &plan));
+  return plan;
+}
+
+}  // namespace mainstay::backup::redis

@@ -1,0 +1,119 @@
+#include "lib/backup/redis/server/make_snapshot.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <thread>
+#include <tuple>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "lib/backup/patient_store.h"
+#include "lib/backup/redis/retention.h"
+#include "lib/base/backoff.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/engine/redis/data/saved_files.h"
+
+namespace mainstay::backup::redis {
+namespace {
+
+constexpr Duration kSourceTimeout = std::chrono::seconds(5);  // its agent may be about to create the user
+constexpr Duration kForkTimeout = std::chrono::hours(1);      // another save may have to end first
+constexpr Duration kSnapshotSilence = std::chrono::minutes(5);
+
+absl::Status AwaitSource(const Source& source, const std::string& archive, ReplicaLink* link) {
+  const MonoTime deadline = BootClock().Now() + kSourceTimeout;
+  for (Backoff backoff(std::chrono::milliseconds(50), std::chrono::seconds(1));;
+       std::this_thread::sleep_for(backoff.NextDelay())) {
+    absl::Status status = link->Connect(source, BootClock().Now() + kSourceTimeout);
+    if (status.ok()) {
+      const engine::redis::ReplicationFacts& r = *link->info().replication;
+      if ((r.role == engine::redis::Role::kPrimary || r.link_up) && (archive.empty() || r.replid == archive))
+        return status;
+      status = absl::UnavailableError("the server does not follow the primary; see `mainstay status`");
+    }
+    if (BootClock().Now() >= deadline) return status;
+  }
+}
+
+// `header` is "$LENGTH", or "$EOF:MARK" if the server does not know the length and sends the mark again.
+absl::Status CopyPayload(absl::string_view header, ReplicaLink* link, const Sink& sink) {
+  uint64_t left = UINT64_MAX;
+  const bool marked = absl::ConsumePrefix(&header, "$EOF:");
+  if (!marked && !(absl::ConsumePrefix(&header, "$") && absl::SimpleAtoi(header, &left)))
+    return absl::UnavailableError(absl::StrCat("the server makes no snapshot: ", header));
+  std::string held;
+  while (left > 0 && !(marked && held == header)) {
+    const absl::StatusOr<absl::string_view> bytes = link->Read(left, BootClock().Now() + kSnapshotSilence);
+    if (!bytes.ok())
+      return absl::UnavailableError(absl::StrCat(
+          "the snapshot broke off (", bytes.status().message(),
+          "): the server may lack memory for its fork, or the storage stalled for longer than repl-timeout"));
+    left -= bytes->size();
+    absl::StrAppend(&held, *bytes);
+    const size_t data = held.size() - (marked ? std::min(held.size(), header.size()) : 0);
+    MAINSTAY_RETURN_IF_ERROR(sink(absl::string_view(held).substr(0, data)));
+    held.erase(0, data);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Copy(ReplicaLink* link, PartWriter* writer, Snapshot* snapshot) {
+  constexpr size_t kHeadBytes = 4096;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string header, link->ReadLine(BootClock().Now() + kForkTimeout));
+  std::string head;
+  writer->Begin({.name = "dump"});
+  MAINSTAY_RETURN_IF_ERROR(CopyPayload(header, link, [&](absl::string_view bytes) {
+    absl::StrAppend(&head, bytes.substr(0, kHeadBytes - head.size()));
+    return writer->Data(bytes);
+  }));
+  link->Close();
+  if (!absl::SimpleAtoi(engine::redis::RdbField(head, "repl-stream-db"), &snapshot->selected) ||
+      snapshot->selected < 0)
+    return absl::DataLossError("the server's snapshot does not say in which database the stream goes on");
+  MAINSTAY_RETURN_IF_ERROR(writer->End());
+  snapshot->stream = writer->streams().front();
+  snapshot->ended_ms = UnixMillis();
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<Snapshot> MakeSnapshot(store::ObjectStore* store, const SnapshotOptions& options,
+                                      const ProgressCallback& on_progress) {
+  ReplicaLink link(nullptr);
+  absl::Status status = absl::InvalidArgumentError("no server is named");
+  for (const Source& source : options.sources)
+    if (!status.ok()) status = AwaitSource(source, options.archive, &link);
+  MAINSTAY_RETURN_IF_ERROR(status);
+  Snapshot out{.id = NewId(UnixMillis()),
+               .system_id = options.system_id,
+               .started_ms = UnixMillis(),
+               .from_replica = link.info().replication->role == engine::redis::Role::kReplica,
+               .server = KindOf(link.info()),
+               .keys = options.keys};
+  for (const engine::redis::DatabaseFacts& database : link.info().databases) {
+    out.counts.keys += database.keys;
+    out.counts.expiring += database.expires;
+    out.databases = std::max(out.databases, database.index + 1);
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const auto position, link.AskForSnapshot(BootClock().Now() + kForkTimeout));
+  std::tie(out.archive, out.offset) = position;
+  out.time_ms = UnixMillis() + 1;  // rounded up
+
+  const std::string folder = RootOf(options.cluster) + out.Folder();
+  PartWriter writer(store, folder, SnapshotPartName, {.recipients = options.recipients, .parallel = true},
+                    on_progress);
+  status = Copy(&link, &writer, &out);
+  link.Close();
+  if (status.ok()) status = CheckParts(store, folder, SnapshotPartName, writer.streams());
+  if (status.ok())
+    status = store->PutNew(folder + "done.json", store::Content::OfText(ToJson(out)), kNoDeadlineOfItsOwn);
+  if (status.ok()) return out;
+  DeleteSnapshot(store, folder).IgnoreError();  // or else it expires
+  return status;
+}
+
+}  // namespace mainstay::backup::redis

@@ -1,0 +1,96 @@
+#include "lib/backup/redis/stream_scanner.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "lib/engine/redis/info/names.h"
+
+namespace mainstay::backup::redis {
+namespace {
+
+bool IsWord(absl::string_view kept, absl::string_view word) {
+  return kept.size() == word.size() + 2 && absl::StartsWithIgnoreCase(kept, word);
+}
+
+std::optional<TimeMark> ParseTimeMark(absl::string_view text) {
+  const std::vector<absl::string_view> words = absl::StrSplit(text, ' ');
+  TimeMark out;
+  if (words.size() < 5 || !absl::SimpleAtoi(words[0], &out.time_ms) ||
+      !absl::SimpleAtob(words[1], &out.resumed) || !absl::SimpleAtoi(words[2], &out.counts.keys) ||
+      !absl::SimpleAtoi(words[3], &out.counts.expiring) ||
+      !absl::SimpleAtoi(words[4], &out.counts.mean_ttl_ms))
+    return std::nullopt;
+  return out;
+}
+
+}  // namespace
+
+void StreamScanner::OnMark(const TimeMark& mark) {
+  done_ = target_ms_ != 0 && mark.time_ms > target_ms_;
+  if (!done_) {
+    cut_.bytes = at_;
+    cut_.mark = mark;
+  } else if (mark.resumed && wrote_) {
+    cut_.unmarked_until_ms = mark.time_ms;
+  }
+  wrote_ = false;
+}
+
+void StreamScanner::EndCommand() {
+  const std::string& name = kept_[0];
+  if (IsWord(name, "multi") || IsWord(name, "exec")) {
+    in_transaction_ = IsWord(name, "multi");
+  } else if (int32_t index = 0; IsWord(name, "select") && absl::SimpleAtoi(kept_[1], &index)) {
+    cut_.databases = std::max(cut_.databases, int64_t{index} + 1);
+  } else if (IsWord(name, "spublish") && IsWord(kept_[1], engine::redis::kTimeChannel)) {
+    if (const auto mark = ParseTimeMark(kept_[2]); mark && !in_transaction_) OnMark(*mark);
+  } else if (!IsWord(name, "ping") && !IsWord(name, "replconf")) {
+    wrote_ = true;
+  }
+  if (target_ms_ == 0 && !in_transaction_) cut_.bytes = at_;
+  words_ = word_ = 0;
+  for (std::string& word : kept_) word.clear();
+}
+
+size_t StreamScanner::ReadWord(absl::string_view bytes) {
+  const size_t n = std::min<uint64_t>(left_, bytes.size());
+  if (word_ < kKeptWords) kept_[word_].append(bytes.data(), std::min(n, kKeptBytes - kept_[word_].size()));
+  left_ -= n;
+  at_ += n;
+  if (left_ == 0 && ++word_ == words_) EndCommand();
+  return n;
+}
+
+bool StreamScanner::ReadLength(char c) {
+  ++at_;
+  if (line_bytes_++ == 0) return c == (words_ == 0 ? '*' : '$');
+  if (c >= '0' && c <= '9') {
+    length_ = length_ * 10 + static_cast<uint64_t>(c - '0');
+    return line_bytes_ < 18;
+  }
+  if (c != '\n') return c == '\r';
+  if (words_ == 0) {
+    words_ = length_;
+  } else {
+    left_ = length_ + 2;
+  }
+  length_ = line_bytes_ = 0;
+  return words_ != 0;
+}
+
+absl::Status StreamScanner::Feed(absl::string_view bytes) {
+  for (size_t i = 0; i < bytes.size() && !done_;) {
+    if (left_ > 0) {
+      i += ReadWord(bytes.substr(i));
+    } else if (!ReadLength(bytes[i++])) {
+      return absl::DataLossError(absl::StrCat("byte ", at_, " after the snapshot is no part of a command"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace mainstay::backup::redis

@@ -1,0 +1,62 @@
+// Finds the place in a replication stream at which a restore ends: the last time mark up to its target, or else
+// the last whole command or transaction. It knows no data types, and holds no value in memory.
+//
+// The stream itself has no time, so the primary's agent adds the marks (server/time_marker.h):
+//
+//   SPUBLISH mainstay:time "TIME RESUMED KEYS EXPIRING MEAN_TTL"
+//
+// Errors: DataLoss if the bytes are no commands.
+#ifndef MAINSTAY_LIB_BACKUP_REDIS_STREAM_SCANNER_H_
+#define MAINSTAY_LIB_BACKUP_REDIS_STREAM_SCANNER_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "lib/backup/redis/layout.h"
+
+namespace mainstay::backup::redis {
+
+struct TimeMark {
+  int64_t time_ms = 0;
+  bool resumed = false;  // no agent was marking just before, so the last writes may be much older
+  KeyCounts counts;
+};
+
+struct StreamCut {
+  uint64_t bytes = 0;             // to restore
+  std::optional<TimeMark> mark;   // the last one in them
+  int64_t unmarked_until_ms = 0;  // not 0: writes of unknown time follow, some perhaps before the target
+  int64_t databases = 1;          // the highest number in use, plus one
+};
+
+class StreamScanner {
+ public:
+  explicit StreamScanner(int64_t target_ms) : target_ms_(target_ms) {}  // 0: the end
+
+  absl::Status Feed(absl::string_view bytes);
+  bool done() const { return done_; }  // a later mark was seen
+  const StreamCut& cut() const { return cut_; }
+
+ private:
+  static constexpr size_t kKeptWords = 3, kKeptBytes = 96;
+
+  size_t ReadWord(absl::string_view bytes);
+  bool ReadLength(char c);
+  void EndCommand();
+  void OnMark(const TimeMark& mark);
+
+  const int64_t target_ms_;
+  StreamCut cut_;
+  uint64_t at_ = 0;
+  uint64_t length_ = 0, line_bytes_ = 0;  // of the line "*3" or "$5" that is being read
+  uint64_t words_ = 0, word_ = 0;         // of the command; 0 words: between commands
+  uint64_t left_ = 0;                     // of the word, with its CR LF
+  std::string kept_[kKeptWords];          // the beginnings of the first words, likewise
+  bool in_transaction_ = false, wrote_ = false, done_ = false;
+};
+
+}  // namespace mainstay::backup::redis
+
+#endif  // MAINSTAY_LIB_BACKUP_REDIS_STREAM_SCANNER_H_

@@ -1,0 +1,214 @@
+// Redis' archive without a server: which bytes a restore takes, what it refuses, and what retention keeps.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <filesystem>
+
+#include "absl/strings/str_cat.h"
+#include "lib/backup/part_writer.h"
+#include "lib/backup/redis/restore.h"
+#include "lib/backup/redis/retention.h"
+#include "lib/backup/redis/spool.h"
+#include "lib/backup/transfer_store.h"
+#include "lib/base/random.h"
+
+namespace mainstay::backup::redis {
+namespace {
+
+using testing::HasSubstr;
+
+int64_t At(int second) { return 1'798'000'000'000 + int64_t{second} * 1000; }
+std::string Id(char digit) {
+  std::string out(40, digit);
+  return out;
+}
+std::string Resp(const std::vector<std::string>& words) {
+  std::string out = absl::StrCat("*", words.size(), "\r\n");
+  for (const std::string& word : words) absl::StrAppend(&out, "$", word.size(), "\r\n", word, "\r\n");
+  return out;
+}
+std::string Mark(int second, int resumed = 0) {
+  return Resp({"SPUBLISH", "mainstay:time", absl::StrCat(At(second), " ", resumed, " 5 2 0")});
+}
+// One write in each second, named by a letter.
+std::string Write(char letter, int second) { return Resp({"INCR", {'<', letter}}) + Mark(second); }
+uint64_t OffsetAt(int second) { return Write('a', 0).size() * static_cast<uint64_t>(second); }
+ServerKind Kind(bool valkey, const char* version, std::vector<std::string> modules = {}) {
+  return {engine::redis::ParseVersion(valkey, version), std::move(modules)};
+}
+
+class RedisArchive : public testing::Test {
+ protected:
+  void SetUp() override {
+    std::filesystem::create_directories(dir_ + "/store");
+    store_ = OpenForTransfers({"file://" + dir_ + "/store"}, "").value();
+  }
+  void TearDown() override { std::filesystem::remove_all(dir_); }
+
+  void Upload() {
+    const std::vector<std::string> names = spool_.Waiting().value();
+    for (const std::string& name : names)
+      ASSERT_TRUE(spool_.Upload(store_.get(), RootOf("c"), name, {}).ok());
+  }
+  void Begin(char archive, int second, char parent = 0, const std::string& system = "s",
+             const std::string& restored_from = "") {
+    ASSERT_TRUE(spool_
+                    .AddOrigin({Id(archive), system, At(second), parent == 0 ? "" : Id(parent),
+                                OffsetAt(second), restored_from, Kind(false, "8.8.0")})
+                    .ok());
+    Upload();
+  }
+  // The writes of the seconds after `second`.
+  void Record(char archive, int second, const std::string& letters) {
+    const uint64_t from = OffsetAt(second);
+    ASSERT_TRUE(spool_.Begin({}).ok());
+    for (const char letter : letters) ASSERT_TRUE(spool_.Append(Write(letter, ++second)).ok());
+    ASSERT_TRUE(spool_.Finish(Id(archive), {from, OffsetAt(second), At(second)}).ok());
+    Upload();
+  }
+  // Returns its folder.
+  std::string Save(char archive, int second, const std::string& letters) {
+    Snapshot s{.id = NewId(At(second)),
+               .archive = Id(archive),
+               .system_id = "s",
+               .offset = OffsetAt(second),
+               .started_ms = At(second),
+               .ended_ms = At(second),
+               .time_ms = At(second),
+               .server = Kind(false, "8.8.0")};
+    const std::string folder = RootOf("c") + s.Folder();
+    PartWriter writer(store_.get(), folder, SnapshotPartName, {}, [](const BackupProgress&) {});
+    writer.Begin({.name = "dump"});
+    for (const char letter : letters) EXPECT_TRUE(writer.Data(std::string{'<', letter}).ok());
+    EXPECT_TRUE(writer.End().ok());
+    s.stream = writer.streams()[0];
+    EXPECT_TRUE(store_->PutNew(folder + "done.json", store::Content::OfText(ToJson(s)), {}).ok());
+    return absl::StrCat(dir_, "/store/", folder);
+  }
+  // The letters in the restored file, or the error.
+  std::string Restored(const Target& target) {
+    const auto plan = PlanRestore(store_.get(), ReadCatalog(store_.get(), "c").value(), target);
+    if (!plan.ok()) return plan.status().ToString();
+    const auto cut = Restore(store_.get(), *plan, [](uint64_t) {}).WriteTo(dir_ + "/to", false);
+    if (!cut.ok()) return cut.status().ToString();
+    const std::string file = ReadFile(dir_ + "/to/appendonlydir/appendonly.aof.1.base.aof", kMaxInfo).value();
+    std::string out;
+    for (size_t i = 1; i < file.size(); ++i)
+      if (file[i - 1] == '<') out += file[i];
+    return out;
+  }
+  void Expire(int since, int now) {
+    ASSERT_TRUE(ApplyRetention(store_.get(), ReadCatalog(store_.get(), "c").value(),
+                               {"s", At(now) - At(since)}, At(now))
+                    .ok());
+  }
+  size_t Objects(char archive) { return store_->List({RootOf("c") + Id(archive)}, {}).value().size(); }
+
+ private:
+  std::string dir_ = testing::TempDir() + "/mainstay-redis-" + RandomHex(4);
+  std::unique_ptr<store::ObjectStore> store_;
+  Spool spool_{dir_ + "/spool"};
+};
+
+TEST_F(RedisArchive, OverlappingPiecesGiveEachWriteOnce) {
+  Begin('1', 0);
+  Record('1', 0, "abc");
+  Record('1', 1, "bcde");
+  Save('1', 1, "A");
+  EXPECT_EQ(Restored({At(1)}), "A");
+  EXPECT_EQ(Restored({At(4) - 1}), "Abc");
+  EXPECT_EQ(Restored({At(4)}), "Abcd");
+  EXPECT_EQ(Restored({}), "Abcde");
+  EXPECT_THAT(Restored({At(0)}), HasSubstr("OUT_OF_RANGE"));
+  EXPECT_THAT(Restored({At(6)}), HasSubstr("OUT_OF_RANGE"));
+}
+
+TEST_F(RedisArchive, WhatAFailoverLostIsRestoredOnlyByName) {
+  Begin('2', 0);
+  Save('2', 1, "A");
+  Record('2', 0, "abxy");
+  Save('2', 3, "ABX");
+  Begin('1', 2, '2');
+  Record('1', 1, "bcde");
+  EXPECT_EQ(Restored({At(4)}), "Abcd");
+  EXPECT_EQ(Restored({}), "Abcde");
+  EXPECT_EQ(Restored({.archive = Id('2')}), "ABXy");
+}
+
+TEST_F(RedisArchive, AHoleIsNeverSkipped) {
+  Begin('1', 0);
+  Save('1', 1, "A");
+  Record('1', 0, "ab");
+  Record('1', 3, "def");
+  EXPECT_THAT(Restored({}), HasSubstr("DATA_LOSS"));
+  Save('1', 5, "ABCDE");
+  EXPECT_EQ(Restored({}), "ABCDEf");
+  EXPECT_EQ(Restored({At(2)}), "Ab");
+  EXPECT_THAT(Restored({At(4)}), HasSubstr("OUT_OF_RANGE"));
+  Record('1', 2, "c");  // from a former primary's spool
+  EXPECT_EQ(Restored({At(4)}), "Abcd");
+}
+
+TEST_F(RedisArchive, AnEmptySuccessorDoesNotPassForTheNewestState) {
+  Begin('1', 0);
+  Save('1', 1, "A");
+  Begin('2', 5, 0, "restored", "s");
+  Save('2', 6, "AB");
+  EXPECT_EQ(Restored({}), "AB");
+  Begin('3', 8, 0, "forgot");
+  Save('3', 9, "");
+  EXPECT_THAT(Restored({}), HasSubstr("c/" + Id('2')));
+  EXPECT_EQ(Restored({.system_id = "restored"}), "AB");
+}
+
+TEST_F(RedisArchive, RetentionKeepsEverySecondOfItsPeriod) {
+  Begin('9', 0, 0, "other");
+  Save('9', 0, "Z");
+  Begin('1', 0);
+  Save('1', 1, "A");
+  Record('1', 0, "ab");
+  Begin('2', 2, '1');
+  Record('2', 2, "cd");
+  Save('2', 3, "ABC");
+  Record('2', 4, "efg");
+  std::filesystem::remove(Save('2', 5, "ABCDE") + "dump-000001.rdb.zst");
+  Expire(2, 7);
+  EXPECT_EQ(Restored({At(2)}), "Ab");
+  Expire(6, 7);
+  EXPECT_EQ(Objects('1'), 0U);
+  EXPECT_EQ(Restored({At(6)}), "ABCdef");
+  Expire(1000, 2000);
+  EXPECT_EQ(Restored({.system_id = "s"}), "ABCdefg");
+  EXPECT_EQ(Objects('9'), 3U);
+}
+
+TEST(RedisStream, NeitherAValueNorATransactionIsCut) {
+  const std::string whole = Write('a', 1) + Resp({"SET", "k", Mark(2)});
+  const std::string stream = whole + Resp({"MULTI"}) + Write('b', 2);
+  StreamScanner newest(0), timed(At(2));
+  ASSERT_TRUE(newest.Feed(stream).ok());
+  EXPECT_EQ(newest.cut().bytes, whole.size());
+  ASSERT_TRUE(timed.Feed(stream + Resp({"EXEC"}) + Mark(9, 1)).ok());
+  EXPECT_EQ(timed.cut().bytes, OffsetAt(1));
+  EXPECT_EQ(timed.cut().unmarked_until_ms, At(9));
+  EXPECT_TRUE(absl::IsDataLoss(StreamScanner(0).Feed(stream.substr(1))));
+}
+
+TEST(RedisLayout, AChangedDigitIsNoticed) {
+  std::string text = ToJson(Origin{.created_ms = At(0), .fork = 777});
+  ASSERT_EQ(ParseOrigin(text).value().fork, 777U);
+  text[text.find("777")] = '6';
+  EXPECT_TRUE(absl::IsDataLoss(ParseOrigin(text).status()));
+}
+
+TEST(RedisLayout, WhichServerLoadsWhat) {
+  EXPECT_TRUE(CheckCanLoad(Kind(true, "9.0.1"), {Kind(false, "7.2.4")}).ok());
+  EXPECT_FALSE(CheckCanLoad(Kind(true, "9.0.1"), {Kind(false, "7.2.4"), Kind(false, "7.4.0")}).ok());
+  EXPECT_FALSE(CheckCanLoad(Kind(true, "8.0.1"), {Kind(true, "8.1.0")}).ok());
+  EXPECT_FALSE(CheckCanLoad(Kind(false, "8.8.0"), {Kind(true, "9.0.0")}).ok());
+  EXPECT_TRUE(CheckCanLoad(Kind(false, "8.8.0", {"bf"}), {Kind(false, "8.8.2", {"bf"})}).ok());
+  EXPECT_FALSE(CheckCanLoad(Kind(false, "8.8.0"), {Kind(false, "8.8.0", {"bf"})}).ok());
+}
+
+}  // namespace
+}  // namespace mainstay::backup::redis
