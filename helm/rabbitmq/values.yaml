@@ -94,9 +94,9 @@ rabbitmq:
     secrets: []
   # Backups of the definitions, taken by the maintenance leader.
   backup:
-    # -- Enable them.
+    # -- Write them into a directory. Those to backup.url do not need this.
     enabled: false
-    # -- Interval between backups.
+    # -- Interval between backups, also of those to backup.url.
     interval: 1h
     # -- How many distinct backups to keep.
     keep: 24
@@ -129,6 +129,34 @@ rabbitmq:
   extraEnv: []
   # -- ConfigMaps and Secrets with more of them: [{secretRef: {name: keys}}].
   envFrom: []
+
+backup:
+  # -- Where the definitions go, each rabbitmq.backup.interval; messages are not backed up. s3://BUCKET/PREFIX?region=REGION,
+  # azure://ACCOUNT/CONTAINER/PREFIX, gs://BUCKET/PREFIX or file:///backups. For another provider of S3 add &endpoint=https://HOST. Empty: nowhere.
+  url: ""
+  # -- For file:///backups: a ReadWriteMany claim that `uid` may write. Only the agent mounts it, but no pod starts without it.
+  existingClaim: ""
+  # -- Secret with the storage's credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or
+  # GOOGLE_APPLICATION_CREDENTIALS. Only the agent sees it. Not needed where the URL has login=...
+  existingSecret: ""
+  # -- Key of that Secret with the authorities of the storage's certificate (PEM). Empty: the usual public ones.
+  caKey: ""
+  # -- Public keys of age (age1...): everything is encrypted for them before it is sent. Keep the private key outside of the cluster.
+  recipients: []
+  # -- Audience of a token of the pod, for a login without keys: sts.amazonaws.com, api://AzureADTokenExchange, or that of a Google pool's provider.
+  # Only the agent sees the token, in /etc/mainstay/identity/token.
+  tokenAudience: ""
+  # -- How far back restores reach: 720h are 30 days.
+  keep: 720h
+
+restore:
+  # -- Start with this cluster's definitions in backup.url: the full name of a release, also of a former one of the same name.
+  # Without effect once the cluster exists.
+  cluster: ""
+  # -- Take the last backup up to this time, such as 2026-12-23T14:03:00Z. Empty: the newest.
+  time: ""
+  # -- Secret with the key `identity`: the private key of an encrypted archive. May be deleted once `mainstay status` names the restored backup.
+  identitySecret: ""
 
 # -- CPU and memory of the broker. RabbitMQ's total memory is set to the limit minus a fifth (minus 2Gi at most).
 resources:

@@ -105,6 +105,61 @@ sentinel:
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
 
+backup:
+  # -- Where snapshots and the stream of writes go: s3://BUCKET/PREFIX?region=REGION, azure://ACCOUNT/CONTAINER/PREFIX, gs://BUCKET/PREFIX or
+  # file:///backups. For another provider of S3 add &endpoint=https://HOST. Empty: no backups.
+  url: ""
+  # -- For file:///backups: a ReadWriteMany claim that `uid` may write. Only the agent and the drill mount it, but no pod starts without it.
+  existingClaim: ""
+  # -- Secret with the storage's credentials: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or
+  # GOOGLE_APPLICATION_CREDENTIALS. Only the agent sees it. Not needed where the URL has login=...
+  existingSecret: ""
+  # -- Key of that Secret, and of drill.existingSecret, with the authorities of the storage's certificate (PEM). Empty: the usual public ones.
+  caKey: ""
+  # -- Public keys of age (age1...): everything is encrypted for them before it is sent. Keep the private key outside of the cluster.
+  recipients: []
+  # -- Audience of a token of the pod, for a login without keys: sts.amazonaws.com, api://AzureADTokenExchange, or that of a Google pool's provider.
+  # Only the agent sees the token, in /etc/mainstay/identity/token.
+  tokenAudience: ""
+  # -- Writes are archived within this: the most that losing all members and volumes costs.
+  lag: 10s
+  # -- Upload interval once no client has written for that long, at most 5m; 0s: always `lag`. The next write is archived within `lag`.
+  idleInterval: 5m
+  # -- Snapshot interval; 0s: only by `mainstay backup`.
+  interval: 24h
+  # -- How far back restores reach: 720h are 30 days.
+  keep: 720h
+  # -- How much compressed stream may wait on the primary's volume while the storage is away. Beyond it the archive gets a gap.
+  spool: 1GB
+  drill:
+    # -- When the newest backup is restored to a random second, in a pod and on a volume of its own, and checked: cron, such as "0 4 * * 0". Empty: never.
+    schedule: ""
+    # -- How often that is: `mainstay status` warns when no restore was proven for twice as long.
+    every: 168h
+    # -- Commands that have to answer true there: DATABASE=COMMAND, such as 0=EXISTS orders
+    checks: []
+    # -- Size of the volume: a snapshot and the writes after it. Empty: persistence.size, or an emptyDir without persistence.
+    size: ""
+    # -- Seconds after which a drill is given up.
+    timeout: 86400
+    # -- Secret with keys that may only read the storage and write below CLUSTER/drills. Empty: backup.existingSecret.
+    existingSecret: ""
+    # -- Secret with the key `identity`: the private key of an encrypted archive.
+    identitySecret: ""
+    # -- CPU and memory of the restored server, which holds all data. Empty: those of a member.
+    resources: {}
+
+restore:
+  # -- Bootstrap from this cluster's archive in backup.url: the full name of a release, also of a former one of the same name.
+  # Without effect once the cluster exists.
+  cluster: ""
+  # -- Target time, such as 2026-12-23T14:03:00Z. Empty: the newest state.
+  time: ""
+  # -- keep: keys expire at their original times, so many may be gone at once. shift: each gets the lifetime that it had left, also a lock.
+  expiry: keep
+  # -- Secret with the key `identity`: the private key of an encrypted archive. May be deleted once the cluster exists.
+  identitySecret: ""
+
 # -- CPU and memory of the server. Unless you set maxmemory, it is half of the memory limit: buffers of clients and replicas, and copies
 # while it saves, come on top.
 resources:

@@ -83,21 +83,18 @@ class Scope:
         return f"clamp_min(time() - max by ({CLUSTER}) ({self(timestamp)}), 0)"
 
     def of_archive(self, answer: str, otherwise: Word) -> str:
-        """Only PostgreSQL's primary knows the archive, so without one the answer is unknown."""
-        writing = f"{self('mainstay_writable')} == 1 and on ({POD}) {self.of_engine('postgresql')}"
+        """Only the primary knows the archive, so without one the answer is unknown."""
+        writing = f"{self('mainstay_writable')} == 1 and on ({POD}) {self.of_engine('postgresql|redis|valkey')}"
         # An agent that has just started, or taken over, may be scraped before it reports its archive.
         writing += f" unless on ({CLUSTER}) last_over_time({self('mainstay_archive_failing')}[{MEMORY}])"
         return first(answer, say(otherwise, self("mainstay_archive_failing")), say(Word.NO_BACKUPS, writing))
 
-    def postgresql_restores(self) -> str:
+    def archive_restores(self) -> str:
         # Without writes the last restorable second grows old, although a restore would lose nothing.
         newest = "mainstay_archive_newest_restorable_timestamp_seconds"
         complete = (f"max by ({CLUSTER}) ({self('mainstay_archive_lag_seconds')} and {self(newest)}"
                     f" and {self('mainstay_archive_lag_bytes')} == 0 and {self('mainstay_archive_failing')} == 0)")
         return self.of_archive(first(complete, self.age(newest)), Word.NOT_YET)
-
-    def redis_restores(self) -> str:
-        return say(Word.NO_BACKUPS, self.of_engine("redis|valkey"))
 
     def rabbitmq_restores(self) -> str:
         """Only the leader of the maintenance knows of backups, and it may be the node that is not scraped."""

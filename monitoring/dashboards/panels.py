@@ -54,14 +54,14 @@ def now(answers: tuple[Stat, ...], state: Column) -> Row:
     return Row("Now", (*answers, unhealthy, problems(one, width=15, height=5), members(state)))
 
 
-def now_with_primary(restores: Stat) -> Row:
+def now_with_primary(base: str) -> Row:
     return now((
         Stat("Can it write?", "Whether a member accepts writes. `not seen`: none of those that are scraped does, but some member is not scraped.",
              answer(one.writes())),
         Stat("Who is primary?", "The member that holds the lock and is primary.",
              or_unknown(by_pod(one.primary(NOW), "max"), pod=Word.UNKNOWN.text), label="pod"),
         Stat("Could it fail over now?", "Whether a failure of the primary would now be followed by an automatic failover.", answer(one.fails_over())),
-        restores,
+        restores(f"How old the data would be if you lost all members now and restored the archive. `not yet`: no {base} can be used.", one.archive_restores()),
     ), Column("Role", "role", f"group by (pod, role) ({one.fresh(one('mainstay_role') + ' == 1')})", width=90))
 
 
@@ -89,17 +89,23 @@ LOCK = Graph("Renewal of the lock", "The mean time of a renewal. A primary that 
                    "{{pod}}"),))
 
 
+def backups(base: str) -> Row:
+    def backup(title: str, description: str, metric: str, otherwise: Word) -> Stat:
+        return Stat(title, description, answer(one.fresh(one.of_archive(one.age(metric), otherwise))), Unit.SECONDS, width=8)
+
+    return Row("Backups", (
+        backup("Restorable from (ago)", "Any second since then can be restored.", "mainstay_archive_oldest_restorable_timestamp_seconds", Word.NOT_YET),
+        backup(f"Last {base} (ago)", f"When the newest {base} finished.", "mainstay_backup_last_success_timestamp_seconds", Word.NOT_YET),
+        backup("Last restore drill (ago)", "When a drill last proved that the backups can be restored.", "mainstay_restore_proven_timestamp_seconds", Word.NEVER)))
+
+
 def postgresql() -> Dashboard:
     def up(query: str) -> str:
         return answering(query, "pg_up")
 
-    def backup(title: str, description: str, metric: str, otherwise: Word) -> Stat:
-        return Stat(title, description, answer(one.fresh(one.of_archive(one.age(metric), otherwise))), Unit.SECONDS, width=8)
-
     transactions = f"{rate('pg_stat_database_xact_commit')} + {rate('pg_stat_database_xact_rollback')}"
     return Dashboard("postgresql", "PostgreSQL", "One PostgreSQL cluster under Mainstay.", choice("postgresql"), NEW_PRIMARY, (
-        now_with_primary(restores("How old the data would be if you lost all members now and restored the archive. `not yet`: no base backup can be used.",
-                                  one.postgresql_restores())),
+        now_with_primary("base backup"),
         Row("Load and replication", (
             per_member("Transactions per second", "Commits and rollbacks in all databases.", Unit.NUMBER, up(by_pod(transactions))),
             per_member("Connections used", "Sessions as a share of `max_connections`.", Unit.SHARE,
@@ -115,10 +121,7 @@ def postgresql() -> Dashboard:
             per_member("WAL on disk", "It grows while a replication slot or a failing archive holds WAL back.", Unit.BYTES, up(by_pod(one("pg_wal_size_bytes")))),
             per_member("Transaction ids used", "The age of the oldest unfrozen transaction id, as a share of the 2^31 at which PostgreSQL refuses writes.", Unit.SHARE,
                        up(f"{by_pod(one('pg_database_wraparound_age_datfrozenxid_seconds'), 'max')} / 2^31")))),
-        Row("Backups", (
-            backup("Restorable from (ago)", "Any second since then can be restored.", "mainstay_archive_oldest_restorable_timestamp_seconds", Word.NOT_YET),
-            backup("Last base backup (ago)", "When the newest base backup finished.", "mainstay_backup_last_success_timestamp_seconds", Word.NOT_YET),
-            backup("Last restore drill (ago)", "When a drill last proved that the backups can be restored.", "mainstay_restore_proven_timestamp_seconds", Word.NEVER))),
+        backups("base backup"),
     ))
 
 
@@ -130,7 +133,7 @@ def redis() -> Dashboard:
         return tuple(Line(f"sum({rate(metric)})", legend) for legend, metric in legends.items())
 
     return Dashboard("redis", "Redis", "One Redis or Valkey cluster under Mainstay.", choice("redis|valkey"), NEW_PRIMARY, (
-        now_with_primary(restores("Mainstay makes no backups of Redis. The data are only in the members and on their volumes.", one.redis_restores())),
+        now_with_primary("snapshot"),
         Row("Load and replication", (
             per_member("Commands per second", "Commands of clients, and on a replica those of its primary.", Unit.NUMBER, up(by_pod(rate("redis_commands_processed_total")))),
             per_member("Connections used", "Clients as a share of `maxclients`.", Unit.SHARE,
@@ -147,6 +150,7 @@ def redis() -> Dashboard:
             Graph("Keys removed per second", "Keys that were evicted for lack of memory, and keys whose time was over.", Unit.NUMBER,
                   counted(evicted="redis_evicted_keys_total", expired="redis_expired_keys_total")),
             DISK)),
+        backups("snapshot"),
     ))
 
 
@@ -162,7 +166,7 @@ def rabbitmq() -> Dashboard:
             Stat("Nodes that take them", "RabbitMQ has no primary: each node that is ready and not blocked takes publishes.",
                  answer(one.fresh(f"sum by ({CLUSTER}) ({one('mainstay_writable')})")), colors=((0, RED), (1, BLUE))),
             Stat("Could a node fail now?", "Whether any one node could fail and leave a majority.", answer(one.fails_over())),
-            restores("Messages are never backed up. Users, queues and policies are, if `rabbitmq.backup_dir` is set.", one.rabbitmq_restores()),
+            restores("Messages are never backed up. Users, queues and policies are, if `backup.url` or `rabbitmq.backup_dir` is set.", one.rabbitmq_restores()),
         ), Column("State", "state", f"group by (pod, state) ({one.fresh(one('mainstay_rabbitmq_state') + ' == 1')})", width=100)),
         Row("Messages", (
             Graph("Messages per second", "They include the test messages of Mainstay's probe.", Unit.NUMBER,
@@ -198,7 +202,7 @@ def all_clusters() -> Dashboard:
 
     name = f"{{{{namespace}}}}/{{{{{CLUSTER_LABEL}}}}}"
     places = (Column("Namespace", "namespace", width=130), Column("Cluster", CLUSTER_LABEL, width=130))
-    restorable = of_each(fleet.fresh(first(fleet.postgresql_restores(), fleet.redis_restores(), fleet.rabbitmq_restores())))
+    restorable = of_each(fleet.fresh(first(fleet.archive_restores(), fleet.rabbitmq_restores())))
     primary = first(fleet.primary(), labelled(say(Word.UNKNOWN, fleet.fresh(fleet.of_engine("rabbitmq"))), pod="all nodes"),
                     labelled(known, pod=Word.UNKNOWN.text))
     oldest = f"max({restorable} == {Word.UNKNOWN.code}) or max({restorable} >= 0) or max({restorable} == {Word.NOT_YET.code}) or max({restorable})"

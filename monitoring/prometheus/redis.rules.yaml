@@ -118,6 +118,76 @@ groups:
     for: 5m
     labels:
       severity: warning
+  - alert: MainstayArchiveBehind
+    annotations:
+      description: |-
+        Writes of this time would be lost with all members, and they fill the primary's volume up to backup.spool.{{ range printf `topk(12, mainstay_problem{namespace=%q, mainstay_io_cluster=%q, topic=~"archive"})` $labels.namespace $labels.mainstay_io_cluster | query | sortByLabel "member" }}
+        {{ .Labels.member }}: {{ .Labels.text }}{{ end }}
+        Run `mainstay status`.
+      runbook: Mainstay's manual, page Runbooks, section MainstayArchiveBehind
+      summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} does not get its writes to the storage'
+    expr: |-
+      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_seconds{job="mainstay-redis"}[2m])) > 300
+      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_failing{job="mainstay-redis"}[2m])) == 1
+    for: 1m
+    labels:
+      severity: critical
+      topic: archive
+  - alert: MainstayArchiveNearCap
+    annotations:
+      description: |-
+        Writes that wait for the archive take {{ printf "%.0f" $value }} % of backup.spool before compression. Once it is full, a time begins that can never be restored. Repair the storage, or raise it.{{ range printf `topk(12, mainstay_problem{namespace=%q, mainstay_io_cluster=%q, topic=~"archive"})` $labels.namespace $labels.mainstay_io_cluster | query | sortByLabel "member" }}
+        {{ .Labels.member }}: {{ .Labels.text }}{{ end }}
+        Run `mainstay status`.
+      runbook: Mainstay's manual, page Runbooks, section MainstayArchiveNearCap
+      summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} risks a gap in its archive'
+    expr: 100 * max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_bytes{job="mainstay-redis"}[2m])) / 1073741824 > 50
+    for: 1m
+    labels:
+      severity: critical
+  - alert: MainstayArchiveGap
+    annotations:
+      description: |-
+        A new archive began by itself. Remove the cause.{{ range printf `topk(12, mainstay_problem{namespace=%q, mainstay_io_cluster=%q, topic=~"gap"})` $labels.namespace $labels.mainstay_io_cluster | query | sortByLabel "member" }}
+        {{ .Labels.member }}: {{ .Labels.text }}{{ end }}
+        Run `mainstay status --check=all`.
+      runbook: Mainstay's manual, page Runbooks, section MainstayArchiveGap
+      summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} has a time in its past that can never be restored'
+    expr: |-
+      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap{job="mainstay-redis"}[2m])) == 1
+      unless time() - max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_oldest_restorable_timestamp_seconds{job="mainstay-redis"}[2m])) > 86400
+      unless max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap_by_restore{job="mainstay-redis"}[2m])) == 1
+    labels:
+      severity: warning
+      topic: gap
+  - alert: MainstayBackupMissing
+    annotations:
+      description: |-
+        A restore takes ever longer, and nothing old is deleted.{{ range printf `topk(12, mainstay_problem{namespace=%q, mainstay_io_cluster=%q, topic=~"backup"})` $labels.namespace $labels.mainstay_io_cluster | query | sortByLabel "member" }}
+        {{ .Labels.member }}: {{ .Labels.text }}{{ end }}
+        Run `mainstay backup`.
+      runbook: Mainstay's manual, page Runbooks, section MainstayBackupMissing
+      summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} gets no new snapshots'
+    expr: |-
+      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_backup_overdue{job="mainstay-redis"}[2m])) == 1
+      or min_over_time(max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-redis"})[1h:]) == 1 and max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-redis"} offset 1h)
+    labels:
+      severity: warning
+      topic: backup
+  - alert: MainstayRestoreNotProven
+    annotations:
+      description: |-
+        Perhaps nothing can be restored.{{ range printf `topk(12, mainstay_problem{namespace=%q, mainstay_io_cluster=%q, topic=~"drill"})` $labels.namespace $labels.mainstay_io_cluster | query | sortByLabel "member" }}
+        {{ .Labels.member }}: {{ .Labels.text }}{{ end }}
+        Run `mainstay backup verify`.
+      runbook: Mainstay's manual, page Runbooks, section MainstayRestoreNotProven
+      summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} failed its last restore drill, or the next one is overdue'
+    expr: |-
+      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_failing{job="mainstay-redis"}[2m])) == 1
+      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_overdue{job="mainstay-redis"}[2m])) == 1
+    labels:
+      severity: critical
+      topic: drill
   - alert: MainstayStatusWarning
     annotations:
       description: |-

@@ -5,6 +5,7 @@ import clusters
 from base import main
 
 WRITES, PRIMARY, FAILS_OVER, RESTORABLE, UNHEALTHY = "Can it write?", "Who is primary?", "Could it fail over now?", "Restorable up to (ago)", "Unhealthy members"
+OF_BACKUPS = ("mainstay_archive_", "mainstay_backup_", "mainstay_restore_")  # test_postgresql.py asks the same panels with backups
 
 
 class Redis(asking.Case):
@@ -14,7 +15,7 @@ class Redis(asking.Case):
         c = clusters.redis(self)
         first = c.primary()
         self.watch(c, c.name)
-        self.expect({WRITES: "yes", PRIMARY: first.name, FAILS_OVER: "yes", RESTORABLE: "no backups", UNHEALTHY: 0})
+        self.expect({WRITES: "yes", PRIMARY: first.name, FAILS_OVER: "yes", RESTORABLE: "no backups", "Last snapshot (ago)": "no backups", UNHEALTHY: 0})
         # A machine may have warnings of its own, such as a full disk.
         self.eventually(lambda: self.problems() ^ ({(m["pod"], m["text"]) for m, _ in self.prometheus.query("mainstay_problem")} or {(None, "none")}), set())
         self.expect_data()
@@ -34,7 +35,7 @@ class Redis(asking.Case):
             member.ctl("fence", member.name)
         self.expect({WRITES: "no", PRIMARY: "none seen", FAILS_OVER: "no primary"})
         self.expect({"Cannot write": 1, "Without a primary": 1, "Could not fail over": 1}, "fleet")
-        self.expect_all_metrics()
+        self.expect_all_metrics(but={name for name in asking.metrics_of("redis") if name.startswith(OF_BACKUPS)})
 
         self.expect_unknown(later=150)
         for member in c.members:

@@ -187,7 +187,7 @@ class EveryValues:
     def test_no_storage_class(self):
         """- is the usual way to write it: volumes that somebody made by hand."""
         values = sets({"persistence.storageClass": "-"})
-        if os.path.basename(self.chart) == "postgresql":
+        if os.path.basename(self.chart) != "rabbitmq":
             values += sets({"backup.url": "s3://b/x", "backup.existingSecret": "k", "backup.drill.schedule": "0 4 * * 0"})
         objects = self.helm.template(*values, chart=self.chart)
         claims = [c["spec"] for c in find(objects, "StatefulSet")["spec"]["volumeClaimTemplates"]]

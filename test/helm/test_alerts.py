@@ -81,9 +81,6 @@ BACKUPS = [
     ({f"mainstay_{flag}": "0x70" for flag in FLAGS}, {70: None}),
     ({"mainstay_archive_lag_seconds": "300 300 360 420 5"}, {1: None, 2: None, 3: "ArchiveBehind", 4: None}),
     ({"mainstay_archive_failing": "0 1 0 1 1"}, {1: None, 3: None, 4: "ArchiveBehind"}),
-    ({ARCHIVE: "500 500 501 501 16", CAP: "1000x4"}, {1: None, 2: None, 3: "ArchiveNearCap", 4: None}),
-    ({ARCHIVE: "900x4", CAP: "-1x4"}, {4: None}),
-    ({ARCHIVE: "16x4", 'mainstay_slot_retained_bytes,slot_name="debezium"': "900x4", CAP: "1000x4"}, {4: None}),
     ({"mainstay_archive_gap": "0 1"}, {0: None, 1: "ArchiveGap"}),
     ({"mainstay_archive_gap": "1x2", OLDEST: "-86340x2"}, {1: "ArchiveGap", 2: None}),  # for a day
     ({"mainstay_archive_gap": "1x2", "mainstay_archive_gap_by_restore": "1 1 0"}, {1: None, 2: "ArchiveGap"}),
@@ -91,15 +88,19 @@ BACKUPS = [
     ({"mainstay_backup_failing": "0 1x64 0"}, {55: None, 65: "BackupMissing", 66: None}),
     ({"mainstay_restore_drill_failing": "0 1 0"}, {1: "RestoreNotProven", 2: None}),
     ({"mainstay_restore_drill_overdue": "0 1 0"}, {1: "RestoreNotProven", 2: None}),
-    ({"mainstay_dump_overdue": "0 1 0"}, {1: "DumpMissing", 2: None}),
-    ({"mainstay_dump_failing": "0 1x64 0"}, {55: None, 65: "DumpMissing", 66: None}),
     ({"mainstay_backup_failing": "1 1 0", "mainstay_dump_failing": "1 1 0"}, {1: None}),  # at a first install
 ]
 CASES = {
     "postgresql": ALL + WITH_PRIMARY + BACKUPS + [
+        ({ARCHIVE: "500 500 501 501 16", CAP: "1000x4"}, {1: None, 2: None, 3: "ArchiveNearCap", 4: None}),
+        ({ARCHIVE: "900x4", CAP: "-1x4"}, {4: None}),
+        ({ARCHIVE: "16x4", 'mainstay_slot_retained_bytes,slot_name="debezium"': "900x4", CAP: "1000x4"}, {4: None}),
+        ({"mainstay_dump_overdue": "0 1 0"}, {1: "DumpMissing", 2: None}),
+        ({"mainstay_dump_failing": "0 1x64 0"}, {55: None, 65: "DumpMissing", 66: None}),
         ({'pg_stat_database_numbackends,datname="a"': "50x9", 'pg_stat_database_numbackends,datname="b"': "40 41x6 1", "pg_settings_max_connections": "103x9",
           "pg_settings_superuser_reserved_connections": "3x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None})],
-    "redis": ALL + WITH_PRIMARY + [
+    "redis": ALL + WITH_PRIMARY + BACKUPS + [
+        ({"mainstay_archive_lag_bytes": "536870912x1 536870913x1 0"}, {1: None, 2: None, 3: "ArchiveNearCap", 4: None}),
         ({"redis_connected_clients": "90 91x6 1", "redis_max_clients": "100x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None}),
         (memory("noeviction", "95 96x6 1"), {5: None, 6: "MemoryFull", 8: None}),
         (memory("volatile-lru", "99x9"), {9: "MemoryFull"}),
@@ -115,9 +116,9 @@ CASES = {
         ({**DISK, FREE: "290x9", "rabbitmq_disk_space_available_limit_bytes": "200x9"}, {5: "DiskFilling"})],
 }
 BACKUP = {"backup.url": "s3://bucket/db", "backup.existingSecret": "keys"}
-EVERYTHING = {"postgresql": {**BACKUP, "backup.drill.schedule": "0 * * * *", "backup.drill.every": "0.75h"}, "redis": {},
-              "rabbitmq": {"alerts.rules.MainstayBacklog.enabled": True}}
-OF_A_RELEASE = {"postgresql": NO_TARGETS + DRILLS, "redis": NO_TARGETS,
+DRILL = {**BACKUP, "backup.drill.schedule": "0 * * * *", "backup.drill.every": "0.75h"}
+EVERYTHING = {"postgresql": DRILL, "redis": DRILL, "rabbitmq": {"alerts.rules.MainstayBacklog.enabled": True}}
+OF_A_RELEASE = {"postgresql": NO_TARGETS + DRILLS, "redis": NO_TARGETS + DRILLS,
                 "rabbitmq": [({"rabbitmq_queue_messages_ready": "100001x16"}, {14: None, 15: "Backlog"}), (NOBODY, {16: None, 17: "NoMajority"})]}
 
 
@@ -152,7 +153,7 @@ class Alerts(Case):
         return {r["alert"]: r for r in self.render(engine, values)["spec"]["groups"][0]["rules"] if "alert" in r}
 
     def for_all_clusters(self, engine):
-        return self.render(engine, {"alerts.selector": f'job="mainstay-{engine}"', **(BACKUP if engine == "postgresql" else {})})["spec"]
+        return self.render(engine, {"alerts.selector": f'job="mainstay-{engine}"', **(BACKUP if engine != "rabbitmq" else {})})["spec"]
 
     def check(self, rules, tests):
         for name, content in (("rules", rules), ("tests", {"rule_files": ["rules.yaml"], "evaluation_interval": "1m", "tests": tests})):
@@ -204,11 +205,13 @@ class Alerts(Case):
         self.assertEqual(alerts["MainstayDiskFilling"]["annotations"]["runbook_url"], "https://wiki.example/mainstay#mainstaydiskfilling")
         self.assertRegex(alerts["MainstayWritesLost"]["expr"], r"\[2d\].* < 172800$")
         self.assertFalse({"MainstayNoPrimary", "MainstayArchiveGap"} & set(alerts))
+        self.assertIn("/ 536870912 > 50", self.alerts("redis", {**BACKUP, "backup.spool": "512MB"})["MainstayArchiveNearCap"]["expr"])
         self.assertNotIn("MainstayBacklog", self.alerts("rabbitmq", {}))
 
     def test_values_without_effect_are_refused(self):
         for engine, key, value, words in (("postgresql", "NoPrimary.enabled", False, "take one of MainstayNoPrimary, "),
-                                          ("redis", "MainstayArchiveGap.enabled", False, "this chart has no such alert"),
+                                          ("redis", "MainstayDumpMissing.enabled", False, "this chart has no such alert"),
+                                          ("rabbitmq", "MainstayArchiveGap.enabled", False, "this chart has no such alert"),
                                           ("redis", "MainstayNoPrimary.threshold", 3, "this alert has no threshold"),
                                           ("rabbitmq", "MainstayMemberUnhealthy.threshold", 3, "this alert has no threshold"),
                                           ("redis", "MainstayDiskFilling.window", "1h", "this alert has no window"),

@@ -73,7 +73,7 @@ class Labels(Case):
                        r"podAnnotations.kubectl\.kubernetes\.io/default-container": "mainstay"}
         monitor = {"mainstay.podMonitor.enabled": True, r"mainstay.podMonitor.labels.app\.kubernetes\.io/instance": "prometheus"}
         backup = {"backup.url": "s3://b/x", "backup.existingSecret": "k", "backup.drill.schedule": "0 4 * * 0"}
-        for chart, more in ((CHART, {**monitor, **backup}), (REDIS, monitor), (RABBITMQ, monitor), (COORDINATOR, {"clusters[0].name": "pg"})):
+        for chart, more in ((CHART, {**monitor, **backup}), (REDIS, {**monitor, **backup}), (RABBITMQ, monitor), (COORDINATOR, {"clusters[0].name": "pg"})):
             for helm in self.each():
                 with self.subTest(chart=os.path.basename(chart)):
                     objects = [o for o in helm.secrets(*sets({**labels, **annotations, **more}), chart=chart) if o["kind"] != "Pod"]

@@ -77,6 +77,11 @@ class Rendered(Case):
             for pod in (pods["database"], pods["drill"]):
                 self.assertEqual([port for port in (80, 443, 9000) if allows(policies, pod, OUTSIDE, port)], ports, url)
 
+    def test_every_engine_reaches_the_storage(self):
+        for chart in PORTS:
+            policies, pods = self.release(chart, {"networkPolicy.strict": True, "backup.url": "s3://b/x?endpoint=http://minio:9000", "backup.existingSecret": "k"})
+            self.assertEqual({name for name, pod in pods.items() if allows([*policies, deny_all("db")], pod, OUTSIDE, 9000)}, {"database", "drill"} & set(pods))
+
     def test_off(self):
         self.assertEqual([p for p in self.release(CHART, {"networkPolicy.enabled": False})[0] if "secrets" not in p["metadata"]["name"]], [])
         self.assertIn("networkPolicy.enabled is false", self.helm.refusal(*sets({"networkPolicy.enabled": False, "networkPolicy.strict": True})))

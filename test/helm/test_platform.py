@@ -10,8 +10,8 @@ from helmcase import CHART, COORDINATOR, RABBITMQ, REDIS, ROOT, Case, by_name, c
 from releases import Releases
 
 # What makes a chart render every pod that it has.
-ALL_PODS = {CHART: {"backup.url": "s3://b/x", "backup.existingSecret": "k", "backup.drill.schedule": "0 4 * * 0"},
-            REDIS: {}, RABBITMQ: {}, COORDINATOR: {"clusters[0].name": "pg"}}
+DRILL = {"backup.url": "s3://b/x", "backup.existingSecret": "k", "backup.drill.schedule": "0 4 * * 0"}
+ALL_PODS = {CHART: DRILL, REDIS: DRILL, RABBITMQ: {}, COORDINATOR: {"clusters[0].name": "pg"}}
 ENGINES = (CHART, REDIS, RABBITMQ)
 
 
@@ -42,7 +42,7 @@ class Rendered(Case):
                 self.assertEqual(policy == "Never", "/agent:" in image)  # the registry may be a cache of Docker Hub
             for t in templates(objects):
                 self.assertEqual(t["spec"]["imagePullSecrets"], [{"name": "b"}, {"name": "a"}])
-            self.assertEqual(re.findall(r"storageClassName: (\S+)", yaml.dump(objects)), ["fast"] * {CHART: 2, COORDINATOR: 0}.get(chart, 1))
+            self.assertEqual(re.findall(r"storageClassName: (\S+)", yaml.dump(objects)), ["fast"] * {CHART: 2, REDIS: 2, COORDINATOR: 0}.get(chart, 1))
 
     def test_the_registry_replaces_the_host(self):
         for given, path in (("postgres", "library/postgres"), ("pgvector/pgvector", "pgvector/pgvector"), ("ghcr.io/a/b", "a/b"),

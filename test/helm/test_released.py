@@ -19,7 +19,9 @@ BACKUP = {"backup.url": "s3://bucket/db", "backup.existingSecret": "keys"}
 # Sections that the last release did not have: what is set of them is not all of them.
 NEW = {CHART: ({}, BACKUP, {**BACKUP, "backup.drill.schedule": "0 4 * * 0"}, {**BACKUP, "backup.drill.schedule": "0 4 * * 0", "backup.drill.dump": True},
                {**BACKUP, "backup.dumps.interval": "24h"}, {**BACKUP, "restore.cluster": "orders"}, {"alerts.enabled": True}),
-       REDIS: ({}, {"engine": "valkey", "image.tag": "9.1"}), RABBITMQ: ({},), COORDINATOR: ({},)}
+       REDIS: ({}, {"engine": "valkey", "image.tag": "9.1"}, BACKUP, {**BACKUP, "backup.drill.schedule": "0 4 * * 0", "alerts.enabled": True},
+               {**BACKUP, "restore.cluster": "orders"}),
+       RABBITMQ: ({}, BACKUP, {**BACKUP, "restore.cluster": "orders"}), COORDINATOR: ({},)}
 
 
 def merged(values, below):

@@ -2,6 +2,7 @@
 The alerts, as YAML for _alerts.tpl. The manual has a runbook for each.
 
   of        who has it: primary (the engines with one), postgresql, redis, rabbitmq, backups, drills; default: all
+  only      the one engine among those that has it
   except    what is different for an engine
   topics    the mainstay_problem that its text quotes. While it fires, MainstayStatusWarning leaves the topic `covers` to it.
   events    the mainstay_event_timestamp_seconds that its text quotes
@@ -10,7 +11,7 @@ The alerts, as YAML for _alerts.tpl. The manual has a runbook for each.
   run       the arguments of the command that tells more
 
 Words that are replaced: SELECT (the cluster's series), CLUSTER (its labels), WATCHED (a series that exists even without agents), MEMBERS and
-HEALTHY (a series for each such member), LAGGING, AVAILABLE, THRESHOLD, WINDOW, SECONDS (of the window). Texts also have WHERE (the member), and OWN
+HEALTHY (a series for each such member), LAGGING, AVAILABLE, SPOOL, THRESHOLD, WINDOW, SECONDS (of the window). Texts also have WHERE (the member), and OWN
 with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] are the braces of Prometheus' templates.
 */}}
 {{- define "mainstay.alerts.list" -}}
@@ -186,10 +187,14 @@ with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] 
     or max by (CLUSTER) (last_over_time(mainstay_archive_failing{SELECT}[2m])) == 1
   summary: does not get its WAL to the storage
   effect: Writes of this time would be lost with all members, and WAL fills the volumes up to slotWalCap.
+  except:
+    redis:
+      summary: does not get its writes to the storage
+      effect: Writes of this time would be lost with all members, and they fill the primary's volume up to backup.spool.
   topics: [archive]
   covers: archive
   run: status
-# The server's own figures: they are right whatever the agent can learn from the storage. A cap of -1 is none.
+# PostgreSQL's own figures: they are right whatever the agent can learn from the storage. A cap of -1 is none.
 - alert: MainstayArchiveNearCap
   of: [backups]
   severity: critical
@@ -202,6 +207,13 @@ with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] 
   effect: >-
     WAL that waits for the archive takes [[ printf "%.0f" $value ]] % of postgresql.slotWalCap. At the cap the server deletes it, and that time can
     never be restored. Repair the storage, or raise the cap.
+  except:
+    redis:
+      expr: 100 * max by (CLUSTER) (last_over_time(mainstay_archive_lag_bytes{SELECT}[2m])) / SPOOL > THRESHOLD
+      summary: risks a gap in its archive
+      effect: >-
+        Writes that wait for the archive take [[ printf "%.0f" $value ]] % of backup.spool before compression. Once it is full, a time begins
+        that can never be restored. Repair the storage, or raise it.
   topics: [archive]
   run: status
 - alert: MainstayArchiveGap
@@ -225,6 +237,7 @@ with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] 
     max by (CLUSTER) (last_over_time(mainstay_backup_overdue{SELECT}[2m])) == 1
     or min_over_time(max by (CLUSTER) (mainstay_backup_failing{SELECT})[WINDOW:]) == 1 and max by (CLUSTER) (mainstay_backup_failing{SELECT} offset WINDOW)
   summary: gets no new base backups
+  except: {redis: {summary: gets no new snapshots}}
   effect: A restore takes ever longer, and nothing old is deleted.
   topics: [backup]
   covers: backup
@@ -253,6 +266,7 @@ with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] 
   run: status --check=all
 - alert: MainstayDumpMissing
   of: [backups]
+  only: postgresql
   severity: warning
   window: 1h
   expr: |-

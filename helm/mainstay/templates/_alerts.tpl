@@ -2,7 +2,8 @@
 Prometheus' rules, from _alertlist.tpl and the chart's value `alerts`.
 */}}
 
-{{/* A PrometheusRule, or a ConfigMap with a rule file. Dict: root, engine, has (more words for the list's `of`), defaults (by alert; optional). */}}
+{{/* A PrometheusRule, or a ConfigMap with a rule file. Dict: root, engine, has (more words for the list's `of`), defaults (by alert; optional),
+spool (bytes of Redis' backup.spool). */}}
 {{- define "mainstay.alerts" -}}
 {{- $alerts := .root.Values.alerts | default dict -}}
 {{- if $alerts.enabled -}}
@@ -47,12 +48,12 @@ alerts.labels.release and mainstay.podMonitor.labels.release to that release's n
 {{- define "mainstay.alerts.chosen" -}}
 {{- $given := .root.Values.alerts.rules | default dict -}}
 {{- $mine := concat (list "all" .engine) (.has | default list) -}}
-{{- $possible := concat $mine (ternary (list "backups" "drills") (list) (eq .engine "postgresql")) -}}
+{{- $possible := concat $mine (ternary (list "backups" "drills") (list) (has .engine (list "postgresql" "redis"))) -}}
 {{- $names := list -}}
 {{- $chosen := list -}}
 {{- range $a := include "mainstay.alerts.list" . | fromYamlArray -}}
 {{- $of := first ($a.of | default (list "all")) -}}
-{{- if has $of $possible -}}
+{{- if and (has $of $possible) (eq ($a.only | default $.engine) $.engine) -}}
 {{- $names = append $names $a.alert -}}
 {{- range $key, $value := get ($.defaults | default dict) $a.alert | default dict -}}{{- $_ := set $a $key $value -}}{{- end -}}
 {{- range $key, $value := get ($a.except | default dict) $.engine | default dict -}}{{- $_ := set $a $key $value -}}{{- end -}}
@@ -93,6 +94,7 @@ alerts.labels.release and mainstay.podMonitor.labels.release to that release's n
   (list "AVAILABLE" (ternary "clamp_min(mainstay_disk_available_bytes{SELECT} - ignoring (volume) group_left rabbitmq_disk_space_available_limit_bytes{SELECT} or mainstay_disk_available_bytes{SELECT}, 0)" "mainstay_disk_available_bytes{SELECT}" (eq .engine "rabbitmq")))
   (list "MEMBERS" `group by (CLUSTER, member) (mainstay_member_expected{SELECT} or label_replace(up{SELECT, pod!=""}, "member", "$1", "pod", "(.+)"))`)
   (list "HEALTHY" `group by (CLUSTER, member) (mainstay_healthy{SELECT} == 1 or label_replace(mainstay_up{SELECT} == 1 unless on (CLUSTER, instance) mainstay_healthy{SELECT}, "member", "$1", "pod", "(.+)"))`)
+  (list "SPOOL" (toString (.spool | default 1073741824)))
   (list "CLUSTER" "namespace, mainstay_io_cluster")
   (list "WHERE" "[[ or $labels.pod $labels.instance ]]")
   (list "ANSWERS" "printf `mainstay_up{OWN}` NAMES | query")

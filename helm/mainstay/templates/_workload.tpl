@@ -39,6 +39,7 @@ restartParameters (names between blanks, or *: all), reloadable (list: what else
 {{- $own = omit $own "parameters" -}}
 {{- $rest := omit $config .section "members" "tags" "probe" "durability" "log" "audit" "http" "metrics" "volumes" -}}
 {{- $rest = merge (dict "log" $config.log.format "audit" (pick $config.audit "enabled" "database_log") "http" $config.http.tls) $rest -}}
+{{- with $rest.backup }}{{- $_ := unset . "spool" -}}{{- end -}}
 {{- with .more }}{{- $_ := set $rest "more" . -}}{{- end -}}
 {{- toJson (merge (dict .section (merge (dict "parameters" $fixed) $own)) $rest) -}}
 {{- end -}}

@@ -86,44 +86,12 @@
 {{ " " }}archive_mode autovacuum_freeze_max_age autovacuum_max_workers autovacuum_multixact_freeze_max_age autovacuum_worker_slots bonjour bonjour_name cluster_name commit_timestamp_buffers data_sync_retry dynamic_shared_memory_type event_source huge_page_size huge_pages io_max_combine_limit io_max_concurrency io_method jit_provider logging_collector max_active_replication_origins max_connections max_files_per_process max_locks_per_transaction max_logical_replication_workers max_notify_queue_pages max_pred_locks_per_transaction max_prepared_transactions max_repack_replication_slots max_replication_slots max_wal_senders max_worker_processes min_dynamic_shared_memory multixact_member_buffers multixact_offset_buffers notify_buffers old_snapshot_threshold pg_stat_statements.max reserved_connections serializable_buffers shared_buffers shared_memory_type shared_preload_libraries subtransaction_buffers superuser_reserved_connections track_activity_query_size track_commit_timestamp transaction_buffers wal_buffers wal_decode_buffer_size wal_level{{ " " }}
 {{- end -}}
 
-{{/* The value backup. `helm upgrade --reuse-values` from a chart that did not have it leaves out what is not set: the defaults of values.yaml. JSON. */}}
+{{/* mainstay.backup with the defaults that only this chart has. JSON. */}}
 {{- define "postgresql.backup" -}}
-{{- $backup := deepCopy (.Values.backup | default dict) -}}
-{{- $drill := $backup.drill | default dict -}}
+{{- $backup := include "mainstay.backup" . | fromJson -}}
 {{- /* Not merged: who set a limit to null wants none. */ -}}
-{{- if not (hasKey $drill "resources") }}{{- $_ := set $drill "resources" (dict "requests" (dict "cpu" "100m" "memory" "256Mi") "limits" (dict "memory" "1Gi")) -}}{{- end -}}
-{{- $_ := set $backup "drill" $drill -}}
-{{- toJson (merge $backup (dict "lag" "10s" "idleInterval" "5m" "interval" "24h" "fullInterval" "168h" "keep" "720h" "dumps" (dict "interval" "0s" "keep" 14) "drill" (dict "every" "168h" "timeout" 86400))) -}}
-{{- end -}}
-
-{{/* Refuses a storage that the agent could not reach. Takes postgresql.backup, with a URL. */}}
-{{- define "postgresql.refuseStorage" -}}
-{{- if .existingClaim -}}
-{{- if ne (trimSuffix "/" .url) "file:///backups" -}}
-{{- fail "backup.existingClaim is mounted at /backups: set backup.url=file:///backups, or remove the claim from the values" -}}
-{{- end -}}
-{{- else if hasPrefix "file:" .url -}}
-{{- fail "a directory as storage needs backup.url=file:///backups and backup.existingClaim: a ReadWriteMany claim that all members mount there" -}}
-{{- else if not (or .existingSecret (contains "login=" .url)) -}}
-{{- fail "backup.url needs backup.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" -}}
-{{- end -}}
-{{- if and .caKey (not .existingSecret) -}}
-{{- fail "backup.caKey needs backup.existingSecret: a Secret with that key; with login= in backup.url it needs no other" -}}
-{{- end -}}
-{{- end -}}
-
-{{/*
-Annotations of pods that reach the storage. The identity webhooks of EKS and Azure put their token into every container that is not named here,
-each with its own separator. Containers that the user adds are not named; the same key in podAnnotations wins, also when it is empty. JSON.
-*/}}
-{{- define "postgresql.skipContainers" -}}
-{{- $out := dict -}}
-{{- if (include "postgresql.backup" . | fromJson).url -}}
-{{- range $key, $separator := dict "eks.amazonaws.com/skip-containers" "," "azure.workload.identity/skip-containers" ";" -}}
-{{- $_ := set $out $key (dig $key (join $separator (list "mainstay-shim" "prepare" "postgres")) ($.Values.podAnnotations | default dict)) -}}
-{{- end -}}
-{{- end -}}
-{{- toJson $out -}}
+{{- if not (hasKey $backup.drill "resources") }}{{- $_ := set $backup.drill "resources" (dict "requests" (dict "cpu" "100m" "memory" "256Mi") "limits" (dict "memory" "1Gi")) -}}{{- end -}}
+{{- toJson (merge $backup (dict "fullInterval" "168h" "dumps" (dict "interval" "0s" "keep" 14))) -}}
 {{- end -}}
 
 {{/* The engine's part of the agent's configuration. */}}
@@ -175,27 +143,12 @@ each with its own separator. Containers that the user adds are not named; the sa
   "databases" $databases
 -}}
 {{- with include "postgresql.walMount" . }}{{- $_ := set $pg "wal_dir" . -}}{{- end -}}
-{{- $out := dict "postgresql" $pg -}}
-{{- with include "postgresql.backup" . | fromJson }}
-{{- if .url -}}
-{{- $backup := dict "url" .url "lag" .lag "interval" .interval "keep" .keep -}}
-{{- if ne .idleInterval "5m" }}{{- $_ := set $backup "idle_interval" .idleInterval -}}{{- end -}}
+{{- $backup := dict -}}
+{{- with include "postgresql.backup" . | fromJson -}}
 {{- if ne .fullInterval "168h" }}{{- $_ := set $backup "full_interval" .fullInterval -}}{{- end -}}
-{{- if .existingSecret }}{{- $_ := set $backup "credentials" "/etc/mainstay/backup" -}}{{- end -}}
-{{- if .recipients }}{{- $_ := set $backup "recipients" .recipients -}}{{- end -}}
-{{- with .dumps }}{{- if ne .interval "0s" }}{{- $_ := set $backup "dumps" . -}}{{- end -}}{{- end -}}
-{{- if .caKey }}{{- $_ := set $backup "ca" (printf "/etc/mainstay/backup/%s" .caKey) -}}{{- end -}}
-{{- $_ := set $out "backup" $backup -}}
+{{- if ne .dumps.interval "0s" }}{{- $_ := set $backup "dumps" .dumps -}}{{- end -}}
 {{- end -}}
-{{- end -}}
-{{- with .Values.restore }}
-{{- if .cluster -}}
-{{- $restore := dict "cluster" .cluster "time" (.time | default "") -}}
-{{- if .identitySecret }}{{- $_ := set $restore "identity" "/etc/mainstay/restore/identity" -}}{{- end -}}
-{{- $_ := set $out "restore" $restore -}}
-{{- end -}}
-{{- end -}}
-{{- toJson $out -}}
+{{- toJson (set (include "mainstay.backup.config" (dict "root" . "backup" $backup) | fromJson) "postgresql" $pg) -}}
 {{- end -}}
 
 {{/* What a running member cannot take over: a change of it restarts the pods. */}}

@@ -2,8 +2,7 @@
 {{- define "postgresql.pod" -}}
 {{- include "postgresql.refuseMajor" . -}}
 {{- $p := .Values.postgresql -}}
-{{- $backup := include "postgresql.backup" . | fromJson -}}
-{{- $restore := .Values.restore | default dict -}}
+{{- $storage := include "mainstay.backup.access" (dict "root" .) | fromYaml -}}
 {{- $dataMount := include "postgresql.dataMount" . -}}
 {{- $walMount := include "postgresql.walMount" . -}}
 {{- $users := include "postgresql.users" . | fromJson -}}
@@ -54,21 +53,7 @@ initContainers:
   {{- if $withPassword }}
   {{- $mounts = append $mounts (dict "name" "users" "mountPath" "/etc/mainstay/users" "readOnly" true) }}
   {{- end }}
-  {{- if $backup.url }}
-  {{- include "postgresql.refuseStorage" $backup }}
-  {{- if $backup.existingClaim }}
-  {{- $mounts = append $mounts (dict "name" "backup-storage" "mountPath" "/backups") }}
-  {{- end }}
-  {{- if $backup.existingSecret }}
-  {{- $mounts = append $mounts (dict "name" "backup" "mountPath" "/etc/mainstay/backup" "readOnly" true) }}
-  {{- end }}
-  {{- if $backup.tokenAudience }}
-  {{- $mounts = append $mounts (dict "name" "identity" "mountPath" "/etc/mainstay/identity" "readOnly" true) }}
-  {{- end }}
-  {{- end }}
-  {{- if and $restore.cluster $restore.identitySecret }}
-  {{- $mounts = append $mounts (dict "name" "restore" "mountPath" "/etc/mainstay/restore" "readOnly" true) }}
-  {{- end }}
+  {{- $mounts = concat $mounts $storage.mounts }}
   {{- include "mainstay.agent.container" (dict "root" . "databasePort" 5432 "mounts" $mounts
     "env" (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
       (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass"))) | nindent 2 }}
@@ -127,24 +112,8 @@ volumes:
   {{- if $withPassword }}
   {{- include "mainstay.usersVolume" (dict "root" . "users" $withPassword) | nindent 2 }}
   {{- end }}
-  {{- if and $backup.url $backup.existingClaim }}
-  - name: backup-storage
-    persistentVolumeClaim: {claimName: {{ $backup.existingClaim | quote }}}
-  {{- end }}
-  {{- if and $backup.url $backup.existingSecret }}
-  - name: backup
-    secret: {secretName: {{ $backup.existingSecret | quote }}, defaultMode: 0440}
-  {{- end }}
-  {{- if and $backup.url $backup.tokenAudience }}
-  - name: identity
-    projected:
-      defaultMode: 0440
-      sources:
-        - serviceAccountToken: {audience: {{ $backup.tokenAudience | quote }}, expirationSeconds: 3600, path: token}
-  {{- end }}
-  {{- if and $restore.cluster $restore.identitySecret }}
-  - name: restore
-    secret: {secretName: {{ $restore.identitySecret | quote }}, defaultMode: 0440, optional: true}
+  {{- with $storage.volumes }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
   {{- if $p.serverTlsSecret }}
   - name: server-tls

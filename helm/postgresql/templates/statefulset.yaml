@@ -1,2 +1,2 @@
 {{- include "mainstay.statefulSet" (dict "root" . "volumes" (include "postgresql.growth" .) "container" "postgres" "restartConfig" (include "postgresql.restartConfig" .) "pod" (include "postgresql.pod" .)
-  "podAnnotations" (include "postgresql.skipContainers" . | fromJson)) }}
+  "podAnnotations" (include "mainstay.backup.podAnnotations" (dict "root" . "container" "postgres") | fromJson)) }}

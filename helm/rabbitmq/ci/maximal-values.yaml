@@ -28,6 +28,9 @@ rabbitmq:
   cookie: {existingSecret: cookie, existingSecretKey: value}
   livenessProbe: {enabled: true}
   extraEnv: [{name: RABBITMQ_DISTRIBUTION_BUFFER_SIZE, value: "256000"}]
+backup: {url: "s3://company-backups/databases?region=eu-central-1", existingSecret: backup-keys, caKey: ca.crt, tokenAudience: sts.amazonaws.com, keep: 2160h,
+         recipients: [age15rkr6zgxea77c26sw8euywakwkmuza5ewvnaye5qe48cc4ts2ueqptca0d]}
+restore: {cluster: orders, identitySecret: backup-identity, time: "2026-12-23T14:03:00Z"}
 resources:
   requests: {cpu: "2", memory: 4Gi}
   limits: {cpu: "4", memory: 4Gi}

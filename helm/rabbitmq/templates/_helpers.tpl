@@ -113,6 +113,11 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- $_ := merge $out (dict "topology_file" "/etc/mainstay/config/topology.yaml" "topology_apply" $t.apply "topology_interval" $t.interval "rotation_grace" $t.rotationGrace) -}}
 {{- else if $t.apply }}{{- fail "rabbitmq.topology.apply: nothing is declared in rabbitmq.topology.declared" -}}
 {{- end -}}
+{{- $storage := .Values.backup | default dict -}}
+{{- if $storage.url -}}
+{{- if and $storage.existingClaim $b.enabled $b.existingClaim }}{{- fail "backup.existingClaim and rabbitmq.backup.existingClaim would both be mounted at /backups: remove one of them" -}}{{- end -}}
+{{- $_ := set $out "backup_interval" $b.interval -}}
+{{- end -}}
 {{- if $b.enabled -}}
 {{- $_ := merge $out (dict "backup_dir" (ternary "/backups" (printf "%s/backups" (include "rabbitmq.dataMount" .)) (not (empty $b.existingClaim))) "backup_interval" $b.interval "backup_keep" (int $b.keep)) -}}
 {{- end -}}
@@ -152,7 +157,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- if $r.definitions }}{{- fail "rabbitmq.definitionsSecret.name: rabbitmq.definitions are given, too: put all into the Secret, and leave the value out" -}}{{- end -}}
 {{- $_ := merge $out (dict "definitions_file" (printf "/etc/mainstay/own-definitions/%s" $secret.key) "definitions_kept_users" (list $r.defaultUser.name)) -}}
 {{- end -}}
-{{- toJson (dict "rabbitmq" (merge $out (include "rabbitmq.definitionsConfig" . | fromJson))) -}}
+{{- toJson (set (include "mainstay.backup.config" (dict "root" . "stream" false) | fromJson) "rabbitmq" (merge $out (include "rabbitmq.definitionsConfig" . | fromJson))) -}}
 {{- end -}}
 
 {{/* Everything of the section is read when the broker starts. Members are reloaded, but by an agent that began without any other. */}}

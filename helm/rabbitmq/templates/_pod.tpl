@@ -132,6 +132,7 @@ cp /etc/mainstay/config/definitions-20-chart.json "$definitions/"
 {{/* Containers and volumes of a member's pod. */}}
 {{- define "rabbitmq.pod" -}}
 {{- include "rabbitmq.refuseMajor" . -}}
+{{- $storage := include "mainstay.backup.access" (dict "root" .) | fromYaml -}}
 initContainers:
   {{- with include "mainstay.shim.initContainer" . }}
   {{- . | nindent 2 }}
@@ -173,6 +174,7 @@ initContainers:
   {{- if and .Values.rabbitmq.backup.enabled .Values.rabbitmq.backup.existingClaim }}
   {{- $mounts = append $mounts (dict "name" "backups" "mountPath" "/backups") }}
   {{- end }}
+  {{- $mounts = concat $mounts $storage.mounts }}
   {{- $env := list (dict "name" "MAINSTAY_RABBITMQ_DATA_DIR" "value" (include "rabbitmq.dataDir" .))
     (dict "name" "MAINSTAY_RABBITMQ_NODE" "value" (printf "rabbit@$(MAINSTAY_NAME).%s" (include "rabbitmq.domain" .))) }}
   {{- if .Values.rabbitmq.definitions }}{{- $env = append $env (dict "name" "MAINSTAY_RABBITMQ_DEFINITIONS_FILE" "value" "/etc/mainstay/config/definitions-30-own.json") }}{{- end }}
@@ -184,4 +186,7 @@ containers:
   {{- end }}
 volumes:
   {{- include "rabbitmq.volumes" . | nindent 2 }}
+  {{- with $storage.volumes }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
 {{- end -}}

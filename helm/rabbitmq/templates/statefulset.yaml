@@ -1,1 +1,2 @@
-{{- include "mainstay.statefulSet" (dict "root" . "volumes" (include "rabbitmq.growth" .) "container" "rabbitmq" "restartConfig" (include "rabbitmq.restartConfig" .) "pod" (include "rabbitmq.pod" .)) }}
+{{- include "mainstay.statefulSet" (dict "root" . "volumes" (include "rabbitmq.growth" .) "container" "rabbitmq" "restartConfig" (include "rabbitmq.restartConfig" .) "pod" (include "rabbitmq.pod" .)
+  "podAnnotations" (include "mainstay.backup.podAnnotations" (dict "root" . "container" "rabbitmq") | fromJson)) }}

@@ -23,6 +23,10 @@ sentinel:
   existingSecret: sentinel-passwords
   existingSecretKey: lines
   service: {type: LoadBalancer, annotations: {lb: internal}, loadBalancerSourceRanges: [10.0.0.0/8], externalTrafficPolicy: Local}
+backup: {url: "s3://company-backups/databases?region=eu-central-1", existingSecret: backup-keys, caKey: ca.crt, tokenAudience: sts.amazonaws.com, keep: 2160h,
+         recipients: [age15rkr6zgxea77c26sw8euywakwkmuza5ewvnaye5qe48cc4ts2ueqptca0d], lag: 1s, idleInterval: 1m, interval: 12h, spool: 4GB,
+         drill: {schedule: "0 4 * * 0", every: 168h, checks: ["0=EXISTS orders"], size: 200Gi, timeout: 43200, existingSecret: backup-readers, identitySecret: backup-identity}}
+restore: {cluster: orders, identitySecret: backup-identity, time: "2026-12-23T14:03:00Z", expiry: shift}
 resources:
   requests: {cpu: "2", memory: 4Gi}
   limits: {cpu: "4", memory: 4Gi}

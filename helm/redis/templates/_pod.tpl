@@ -1,3 +1,11 @@
+{{/* A script that names the image's modules in /run/redis/options. */}}
+{{- define "redis.listModules" -}}
+# For the shim; the image's own entry point, which does the same, is not run.
+for module in /usr/local/lib/redis/modules/*.so; do
+  if [ -f "$module" ] && [ -s "$module" ] && [ -x "$module" ]; then echo "set loadmodule=$module"; fi
+done > /run/redis/options
+{{- end -}}
+
 {{/* Containers and volumes of a member's pod. */}}
 {{- define "redis.pod" -}}
 {{- include "redis.refuseMajor" . -}}
@@ -5,6 +13,7 @@
 {{- $withPassword := include "redis.withPassword" (include "redis.users" . | fromJson) | fromJson -}}
 {{- $modules := ne (toString .Values.redis.modules) "false" -}}
 {{- $sentinelPassword := and .Values.sentinel.enabled .Values.sentinel.existingSecret -}}
+{{- $storage := include "mainstay.backup.access" (dict "root" .) | fromYaml -}}
 initContainers:
   {{- with include "mainstay.shim.initContainer" . }}
   {{- . | nindent 2 }}
@@ -22,10 +31,7 @@ initContainers:
         cp /etc/mainstay/secret/replication /etc/mainstay/passwords/.new
         mv -f /etc/mainstay/passwords/.new /etc/mainstay/passwords/replication
         {{- if $modules }}
-        # For the shim; the image's own entry point, which does the same, is not run.
-        for module in /usr/local/lib/redis/modules/*.so; do
-          if [ -f "$module" ] && [ -s "$module" ] && [ -x "$module" ]; then echo "set loadmodule=$module"; fi
-        done > /run/redis/options
+        {{- include "redis.listModules" . | nindent 8 }}
         {{- end }}
     resources:
       {{- toYaml .Values.mainstay.shim.resources | nindent 6 }}
@@ -52,6 +58,7 @@ initContainers:
   {{- if $sentinelPassword }}
   {{- $mounts = append $mounts (dict "name" "sentinel" "mountPath" "/etc/mainstay/sentinel" "readOnly" true) }}
   {{- end }}
+  {{- $mounts = concat $mounts $storage.mounts }}
   {{- $env := list (dict "name" "MAINSTAY_REDIS_DATA_DIR" "value" (include "redis.dataDir" .)) }}
   {{- /* Not in the file: a running agent of an older version would refuse it. Without a limit Kubernetes would tell the node's memory. */}}
   {{- if include "redis.memoryLimit" . }}
@@ -113,6 +120,9 @@ volumes:
   {{- with .Values.redis.tls.existingSecret }}
   - name: redis-tls
     secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+  {{- end }}
+  {{- with $storage.volumes }}
+  {{- toYaml . | nindent 2 }}
   {{- end }}
   - name: socket
     emptyDir: {medium: Memory, sizeLimit: 1Mi}

@@ -1,1 +1,1 @@
-{{- include "mainstay.alerts" (dict "root" . "engine" "redis" "has" (list "primary")) }}
+{{- include "mainstay.alerts" (merge (dict "root" . "engine" "redis" "spool" (include "redis.spoolBytes" .)) (include "mainstay.backup.alerts" . | fromJson)) }}

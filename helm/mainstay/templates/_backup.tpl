@@ -1,0 +1,154 @@
+{{/*
+Backups: the agent's settings, and what a pod needs to reach the storage. The server's container gets none of it.
+Top-level values read, all optional: backup, restore, podAnnotations.
+*/}}
+
+{{/* The value backup. `helm upgrade --reuse-values` from a chart that did not have it leaves out what is not set: the defaults of values.yaml. JSON. */}}
+{{- define "mainstay.backup" -}}
+{{- toJson (merge (deepCopy (.Values.backup | default dict)) (dict "lag" "10s" "idleInterval" "5m" "interval" "24h" "keep" "720h" "drill" (dict "every" "168h" "timeout" 86400))) -}}
+{{- end -}}
+
+{{/* "yes" when drills are scheduled. */}}
+{{- define "mainstay.backup.hasDrill" -}}
+{{- with include "mainstay.backup" . | fromJson }}{{ if and .url .drill.schedule }}yes{{ end }}{{ end -}}
+{{- end -}}
+
+{{/* Refuses a storage that the agent could not reach. Takes mainstay.backup, with a URL. */}}
+{{- define "mainstay.backup.refuseStorage" -}}
+{{- if .existingClaim -}}
+{{- if ne (trimSuffix "/" .url) "file:///backups" -}}
+{{- fail "backup.existingClaim is mounted at /backups: set backup.url=file:///backups, or remove the claim from the values" -}}
+{{- end -}}
+{{- else if hasPrefix "file:" .url -}}
+{{- fail "a directory as storage needs backup.url=file:///backups and backup.existingClaim: a ReadWriteMany claim that all members mount there" -}}
+{{- else if not (or .existingSecret (contains "login=" .url)) -}}
+{{- fail "backup.url needs backup.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" -}}
+{{- end -}}
+{{- if and .caKey (not .existingSecret) -}}
+{{- fail "backup.caKey needs backup.existingSecret: a Secret with that key; with login= in backup.url it needs no other" -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+The sections backup and restore of the agent's configuration, where they are used. Dict: root, and optionally backup and restore (the engine's own
+settings in them), stream (false: the engine has no log to archive). JSON.
+*/}}
+{{- define "mainstay.backup.config" -}}
+{{- $out := dict -}}
+{{- $b := include "mainstay.backup" .root | fromJson -}}
+{{- if $b.url -}}
+{{- include "mainstay.backup.refuseStorage" $b -}}
+{{- $backup := merge (pick $b "url" "keep") (.backup | default dict) -}}
+{{- if ne (toString .stream) "false" -}}
+{{- $_ := merge $backup (pick $b "lag" "interval") -}}
+{{- if ne $b.idleInterval "5m" }}{{- $_ := set $backup "idle_interval" $b.idleInterval -}}{{- end -}}
+{{- end -}}
+{{- if $b.existingSecret }}{{- $_ := set $backup "credentials" "/etc/mainstay/backup" -}}{{- end -}}
+{{- with $b.recipients }}{{- $_ := set $backup "recipients" . -}}{{- end -}}
+{{- with $b.caKey }}{{- $_ := set $backup "ca" (printf "/etc/mainstay/backup/%s" .) -}}{{- end -}}
+{{- $_ := set $out "backup" $backup -}}
+{{- end -}}
+{{- $r := .root.Values.restore | default dict -}}
+{{- if $r.cluster -}}
+{{- $restore := merge (dict "cluster" $r.cluster "time" ($r.time | default "")) (.restore | default dict) -}}
+{{- if $r.identitySecret }}{{- $_ := set $restore "identity" "/etc/mainstay/restore/identity" -}}{{- end -}}
+{{- $_ := set $out "restore" $restore -}}
+{{- end -}}
+{{- toJson $out -}}
+{{- end -}}
+
+{{/*
+The storage's claim, credentials and token, and the private key, as YAML {volumes, mounts}. Dict: root, drill (true: for the drill, which may have
+Secrets of its own; otherwise for the agent).
+*/}}
+{{- define "mainstay.backup.access" -}}
+{{- $b := include "mainstay.backup" .root | fromJson -}}
+{{- $r := .root.Values.restore | default dict -}}
+{{- $keys := $b.existingSecret -}}
+{{- /* The user may delete it once the cluster exists. */ -}}
+{{- $private := dict "secretName" (and $r.cluster $r.identitySecret) "optional" true -}}
+{{- if .drill -}}
+{{- $keys = $b.drill.existingSecret | default $keys -}}
+{{- $private = dict "secretName" $b.drill.identitySecret -}}
+{{- end -}}
+{{- $volumes := list -}}
+{{- if $b.url -}}
+{{- with $b.existingClaim }}{{- $volumes = append $volumes (dict "name" "backup-storage" "persistentVolumeClaim" (dict "claimName" .)) -}}{{- end -}}
+{{- with $keys }}{{- $volumes = append $volumes (dict "name" "backup" "secret" (dict "secretName" . "defaultMode" 0440)) -}}{{- end -}}
+{{- with $b.tokenAudience -}}
+{{- $token := dict "serviceAccountToken" (dict "audience" . "expirationSeconds" 3600 "path" "token") -}}
+{{- $volumes = append $volumes (dict "name" "identity" "projected" (dict "defaultMode" 0440 "sources" (list $token))) -}}
+{{- end -}}
+{{- end -}}
+{{- if $private.secretName }}{{- $volumes = append $volumes (dict "name" "restore" "secret" (set $private "defaultMode" 0440)) -}}{{- end -}}
+{{- $mounts := list -}}
+{{- range $volumes -}}
+{{- $mount := ternary (dict "mountPath" "/backups") (dict "mountPath" (printf "/etc/mainstay/%s" .name) "readOnly" true) (eq .name "backup-storage") -}}
+{{- $mounts = append $mounts (set $mount "name" .name) -}}
+{{- end -}}
+{{- toYaml (dict "volumes" $volumes "mounts" $mounts) -}}
+{{- end -}}
+
+{{/*
+Annotations of pods that reach the storage. The identity webhooks of EKS and Azure put their token into every container that is not named here,
+each with its own separator. Containers that the user adds are not named; the same key in podAnnotations wins, also when it is empty.
+Dict: root, container (the server's). JSON.
+*/}}
+{{- define "mainstay.backup.podAnnotations" -}}
+{{- $out := dict -}}
+{{- if (include "mainstay.backup" .root | fromJson).url -}}
+{{- range $key, $separator := dict "eks.amazonaws.com/skip-containers" "," "azure.workload.identity/skip-containers" ";" -}}
+{{- $_ := set $out $key (dig $key (join $separator (list "mainstay-shim" "prepare" $.container)) ($.root.Values.podAnnotations | default dict)) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $out -}}
+{{- end -}}
+
+{{/*
+The keys storage and drill for mainstay.networkPolicy. A policy knows no host names, so only the ports are narrowed. Logins without keys ask a service
+of the node by plain HTTP. JSON.
+*/}}
+{{- define "mainstay.backup.network" -}}
+{{- $backup := include "mainstay.backup" . | fromJson -}}
+{{- $storage := list -}}
+{{- if and $backup.url (not $backup.existingClaim) -}}
+{{- $endpoint := regexFind "endpoint=[^&]+" $backup.url | replace "%3A" ":" | replace "%2F" "/" -}}
+{{- $port := regexFind ":[0-9]+(/|$)" $endpoint | regexFind "[0-9]+" | default (ternary "80" "443" (contains "=http://" $endpoint)) -}}
+{{- $ports := ternary (list $port "443" "80" | uniq) (list $port) (contains "login=" $backup.url) -}}
+{{- $storage = list (dict "ports" (include "mainstay.policy.ports" $ports | fromJsonArray)) -}}
+{{- end -}}
+{{- toJson (dict "storage" $storage "drill" (include "mainstay.backup.hasDrill" .)) -}}
+{{- end -}}
+
+{{/* The keys has and defaults for mainstay.alerts, of an engine with a primary. JSON. */}}
+{{- define "mainstay.backup.alerts" -}}
+{{- $backup := include "mainstay.backup" . | fromJson -}}
+{{- $has := list "primary" -}}
+{{- $defaults := dict -}}
+{{- if $backup.url -}}
+{{- $has = append $has "backups" -}}
+{{- if $backup.drill.schedule -}}
+{{- $has = append $has "drills" -}}
+{{- $seconds := toDate "2006-01-02Z07:00" "1970-01-01Z" | dateModify $backup.drill.every | unixEpoch -}}
+{{- $defaults = dict "MainstayDrillNeverPassed" (dict "for" (printf "%ds" (mul 2 $seconds))) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson (dict "has" $has "defaults" $defaults) -}}
+{{- end -}}
+
+{{/* For NOTES.txt of an engine with an archive. */}}
+{{- define "mainstay.backupNote" -}}
+{{- $full := include "mainstay.fullname" . -}}
+{{- if (include "mainstay.backup" . | fromJson).url }}
+See which times can be restored:
+  kubectl -n {{ .Release.Namespace }} exec {{ $full }}-0 -c mainstay -- mainstay backup list
+{{- end }}
+{{- if include "mainstay.backup.hasDrill" . }}
+Run a restore drill now:
+  kubectl -n {{ .Release.Namespace }} create job {{ $full }}-drill-now --from=cronjob/{{ $full }}-drill
+{{- end }}
+{{- if and .Release.IsInstall (.Values.restore | default dict).cluster }}
+
+NOTE: a new cluster is not ready until it has restored {{ .Values.restore.cluster }}. No probe limits that time, but the timeout of `helm --wait` does.
+{{- end }}
+{{- end -}}

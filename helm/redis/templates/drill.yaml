@@ -1,0 +1,1 @@
+{{- include "mainstay.drill" (dict "root" . "engine" (include "redis.drill" .)) }}
