@@ -290,6 +290,7 @@ CASES = [
     # The last ones: they install the release anew.
     Case("all-lost", cases_backup.all_lost, None, "", False, False, ("postgresql",)),
     Case("from-zalando", cases_backup.from_zalando, None, "", False, False, ("postgresql",)),
+    Case("restores", cases_backup.redis_restores, None, "", False, False, ("redis",)),
     Case("volatile", volatile_container, 1.5, "", True, False, ("redis",)),
     Case("volatile-pods", volatile_pods, 1.5, "", False, False, ("redis",)),
 ]

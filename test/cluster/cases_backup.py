@@ -1,9 +1,11 @@
-"""docs/BACKUP.md in pods: a new release with the data of a lost one, drills, logical dumps."""
+"""Backups in pods: a new release with the data of a lost one, a restore in place, drills, logical dumps."""
 import json
 import os
+import re
 import subprocess
 import sys
 import time
+import urllib.request
 
 from procs import now
 from world import Failure, NAMESPACE
@@ -102,6 +104,62 @@ def all_lost(w, m):
         m.problem("nothing from before the fault is gone: it did not cut an upload off")
     if oldest > MOST_LOST:
         m.problem(f"writes of the last {oldest:.1f} s are gone, more than {MOST_LOST:g} s")
+
+
+def _restorable_second(w):
+    """A second after all writes so far, once the archive has it."""
+    second = int(time.time()) + 2
+
+    def archived():
+        w.engine.write_after(w)  # the archive's time advances with writes
+        address = w.address(w.primary())
+        with w.bed.inside(w.writer_node()), urllib.request.urlopen(f"http://{address}:7401/metrics", timeout=10) as answer:
+            newest = re.search(r"^mainstay_archive_newest_restorable_timestamp_seconds\S* (\S+)", answer.read().decode(), re.M)
+        return newest and float(newest[1]) > second + 1
+    w.wait("the archive has the last write", archived, 240, 1)
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
+
+
+def redis_restores(w, m):
+    """backups are switched on and drilled; `FLUSHALL` is undone in place; a new release is installed with `restore.cluster`"""
+    def ask(*command):
+        return w.engine.ask(w, w.address(w.primary()), w.writer_node(), command)[0]
+
+    def expect(orders, when):
+        w.wait_well()
+        for name in w.pods():
+            w.wait(f"{name} has the orders {orders} {when}",
+                   lambda n=name: w.engine.ask(w, w.address(n), w.node_of(n), ("LRANGE", "orders", 0, -1))[0] == orders, 60)
+
+    def upgrade():
+        w.helm("upgrade")
+        w.kubectl("rollout", "status", f"statefulset/{w.release}", "--timeout=240s", timeout=250)
+        w.wait_well()
+
+    url, _ = _storage(w, m)
+    ask("RPUSH", "orders", "snapshot")
+    w.values["backup"] = {"url": url, "existingSecret": KEYS, "drill": {"schedule": "0 4 * * 0", "checks": ["0=EXISTS orders"]}}
+    upgrade()
+    _restorable_second(w)
+    _drill(w, m)
+    m.load.stop()  # the runner looks for its writes after both restores
+    ask("RPUSH", "orders", "stream")
+    before = _restorable_second(w)
+    ask("FLUSHALL")
+    ask("RPUSH", "orders", "undone")
+    w.kubectl("exec", w.primary(), "-c", "mainstay", "--", "mainstay", "restore", "--in-place", "--time", before, "--yes", timeout=240)
+    expect(["snapshot", "stream"], "after the restore in place")
+
+    ask("RPUSH", "orders", "later")
+    _restorable_second(w)
+    w.clear()
+    w.values["restore"] = {"cluster": w.release}
+    m.note(f"restored {w.install():.0f} s after the install")
+    expect(["snapshot", "stream", "later"], "in the new release")
+    ask("DEL", "orders")
+    del w.values["restore"], w.values["backup"]  # the storage ends with this case
+    upgrade()
+    m.healing_from()
 
 
 def from_zalando(w, m):
