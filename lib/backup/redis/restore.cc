@@ -56,6 +56,14 @@ std::string Encode(const std::vector<std::string>& command) {
   return out;
 }
 
+// A member starts as a replica that serves nothing, and would refuse the script even from its own file.
+std::string ShiftCommands(int64_t by_ms) {
+  const auto serve = [](const char* value) {
+    return Encode({"CONFIG", "SET", "replica-serve-stale-data", value});
+  };
+  return serve("yes") + Encode({"EVAL", kShiftScript, "0", absl::StrCat(by_ms)}) + serve("no");
+}
+
 absl::Status CheckRead(const absl::Status& status, const std::string& name, uint64_t bytes,
                        uint64_t expected) {
   if (absl::IsNotFound(status)) return absl::DataLossError(status.message());
@@ -122,8 +130,7 @@ absl::StatusOr<StreamCut> Restore::WriteFile(const std::string& path, bool shift
   if (ftruncate(fd.get(), static_cast<off_t>(plan_.snapshot.stream.bytes + select.size() + cut.bytes)) != 0)
     return ErrnoStatus(errno, "cutting", path);
   if (shift)
-    MAINSTAY_RETURN_IF_ERROR(append(Encode(
-        {"EVAL", kShiftScript, "0", absl::StrCat(std::max<int64_t>(0, UnixMillis() - plan_.time_ms()))})));
+    MAINSTAY_RETURN_IF_ERROR(append(ShiftCommands(std::max<int64_t>(0, UnixMillis() - plan_.time_ms()))));
   if (fsync(fd.get()) != 0) return ErrnoStatus(errno, "writing", path);
   return cut;
 }

@@ -128,7 +128,13 @@ absl::Status RedisEngine::SaveAndStop(MonoTime deadline) {
       break;
     }
     if (!forked) {
-      MAINSTAY_RETURN_IF_ERROR(server_.Ask({"BGSAVE"}, deadline).status());
+      // A closed server refuses even that.
+      MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies,
+                                server_.Pipeline({{"CONFIG", "SET", "replica-serve-stale-data", "yes"},
+                                                  {"BGSAVE"},
+                                                  {"CONFIG", "SET", "replica-serve-stale-data", "no"}},
+                                                 deadline));
+      for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
       asked = true;
     }
     MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::milliseconds(10), deadline));
