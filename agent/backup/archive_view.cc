@@ -24,7 +24,8 @@ rpc::DrillView MakeDrillView(const backup::DrillLog& log) {
 std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
                                                         const backup::ArchiveStatus& archive,
                                                         const BackupStatus& backups) {
-  if (config.backup.url.empty() || (!archive.active && archive.problem.empty())) return nullptr;
+  const bool begins = config.engine->has_stream && archive.started_ms != 0;
+  if (config.backup.url.empty() || (!archive.active && !begins && archive.problem.empty())) return nullptr;
   auto out = std::make_shared<rpc::ArchiveView>();
   const std::string& url = config.backup.url;
   out->where = url.substr(0, url.find('?'));

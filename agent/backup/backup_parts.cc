@@ -92,7 +92,10 @@ std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, bool writable, B
     now.warnings = ArchiveWarnings(*now.archive, unix_ms, &now.topics);
     now.risks = ArchiveRisks(*now.archive, unix_ms);
     rpc::AddTopic(now.risks, now.archive->gap.empty() ? rpc::Topic::kBackup : rpc::Topic::kGap, &now.topics);
-  } else if (writable && !config_->backup.url.empty()) {
+  }
+  const bool unknown =
+      now.archive == nullptr || (now.archive->of_stream && now.archive->id.empty() && now.warnings.empty());
+  if (unknown && writable && !config_->backup.url.empty()) {
     now.risks = {absl::StrCat("it is not known yet whether ",
                               config_->engine->has_stream ? "the stream" : "WAL",
                               " is archived: the storage has not answered this primary")};

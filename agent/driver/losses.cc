@@ -51,6 +51,13 @@ void Losses::Rejoined(const election::State& state, const engine::Details& detai
   for (const engine::Loss& l : details.losses) {
     if (l.number <= rejoins_reported_) continue;
     rejoins_reported_ = l.number;
+    // An administrator gave up these data by a restore in place.
+    const auto restored = [&l](const election::HistoryEntry& term) {
+      return term.epoch > l.epoch && term.reason == "restore.term";
+    };
+    if (!l.bytes && l.epoch != 0 && state.view != nullptr &&
+        std::any_of(state.view->history.begin(), state.view->history.end(), restored))
+      continue;
     rpc::LossView out;
     out.found = "rejoin";
     out.unix_ms = l.found_ms;

@@ -27,6 +27,10 @@ bool IsReplicationId(absl::string_view text) {
   return text.size() == 40 && text.find_first_not_of("0123456789abcdef") == absl::string_view::npos;
 }
 
+bool IsRedisSystemId(absl::string_view text) {
+  return text.size() == 16 && text.find_first_not_of("0123456789abcdef") == absl::string_view::npos;
+}
+
 bool IsId(absl::string_view text) {
   return text.size() == kIdLength && text[8] == 't' && text[15] == 'z' && text[16] == '_' &&
          std::all_of(text.begin(), text.end(), [](char c) {

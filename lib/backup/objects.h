@@ -19,7 +19,8 @@ namespace mainstay::backup {
 std::string NewId(int64_t unix_ms);
 bool IsId(absl::string_view text);
 bool IsReplicationId(absl::string_view text);  // which names an archive of Redis
-inline constexpr size_t kIdTime = 16;          // characters of an id that are its time
+bool IsRedisSystemId(absl::string_view text);
+inline constexpr size_t kIdTime = 16;  // characters of an id that are its time
 
 // A file of a dump or a tar stream of a base backup, cut into numbered parts: NAME-000001.tar.zst, ...
 struct BackupStream {

@@ -163,7 +163,9 @@ void ActHandoverStop(Context& c) {
 static bool StopEnded(const State& s) { return s.handover->step == Handover::Step::kStop && EngineIdle(s); }
 
 bool StoppedForHandover(const State& s) {
-  return StopEnded(s) && s.db.state == DbState::kStopped && s.open_epoch == 0;
+  // Redis runs on without taking writes, and a probe may see that while a restore records its term.
+  const bool closed = s.set->volatile_data && s.restore && !s.db.writable;
+  return StopEnded(s) && (s.db.state == DbState::kStopped || closed) && s.open_epoch == 0;
 }
 
 bool HandoverStopped(const Context& c) { return StoppedForHandover(c.s) && !Restoring(c.s); }

@@ -22,11 +22,11 @@ inline void FuzzRedisBackup(absl::string_view text) {
   }
   // Where the pieces end must not matter.
   for (const int64_t target_ms : {0, 1500}) {
-    StreamScanner whole(target_ms), bytewise(target_ms);
+    StreamScanner whole(target_ms, true), bytewise(target_ms, true);
     bool good = true;
     for (size_t i = 0; good && i < text.size(); ++i) good = bytewise.Feed(text.substr(i, 1)).ok();
     if (whole.Feed(text).ok() != good || whole.cut().bytes != bytewise.cut().bytes ||
-        whole.cut().bytes > text.size())
+        whole.cut().bytes > whole.output().size() + (good ? 0 : text.size()))
       std::abort();
   }
 }

@@ -114,7 +114,8 @@ absl::Status RedisDrill::Check(const backup::DrillCheck& check) {
   const MonoTime deadline = BootClock().Now() + kDrillStep;
   absl::StatusOr<Reply> reply = server_.Call({"SELECT", check.database}, deadline);
   if (reply.ok()) reply = server_.Call(SplitCommand(check.sql), deadline);
-  if (reply.ok() && (reply->is_text() || reply->integer > 0 || !reply->items.empty()))
+  if (reply.ok() &&
+      ((reply->is_text() && reply->text != "none") || reply->integer > 0 || !reply->items.empty()))
     return absl::OkStatus();
   return absl::DataLossError(absl::StrCat(
       "the check ", check.database, "=", check.sql,

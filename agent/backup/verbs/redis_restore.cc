@@ -108,6 +108,7 @@ absl::Status RedisRestore::Describe(const std::string& to, bool dry_run) const {
   if (!backup::redis::HasUsableStream(plan_.snapshot.server)) out << rpc::kSnapshotsOnly << ".\n";
   for (const std::string& damage : plan_.damage)
     out << "Damaged, and left out: " << Printable(damage) << "\n";
+  if (!plan_.others.empty() && plan_.target_ms == 0) out << Printable(plan_.others) << "\n";
   out << std::flush;
   if (!dry_run) return absl::OkStatus();
   Progress progress(program_, "restore");
@@ -181,7 +182,8 @@ absl::StatusOr<int> RunRedisRestore(const Archive& archive, const BackupFlags& f
     MAINSTAY_RETURN_IF_ERROR(RequirePrimary(*archive.config, common, program));
   MAINSTAY_RETURN_IF_ERROR(restore.Describe(flags.to, flags.dry_run));
   if (flags.dry_run) return kExitOk;
-  if (flags.in_place && !Confirmed(RestoreQuestion(target_ms), archive.config->cluster, common, program))
+  if (flags.in_place &&
+      !Confirmed(RestoreQuestion(restore.time_ms()), archive.config->cluster, common, program))
     return absl::FailedPreconditionError("not confirmed; nothing was done");
   const std::string request_id = "restore-" + RandomHex(8);
   {
@@ -192,7 +194,8 @@ absl::StatusOr<int> RunRedisRestore(const Archive& archive, const BackupFlags& f
     if (archive.store->interrupted()) return kExitInterrupted;
     MAINSTAY_RETURN_IF_ERROR(written);
   }
-  return flags.in_place ? SwapInRestored(*archive.config, target_ms, request_id, common, program) : kExitOk;
+  return flags.in_place ? SwapInRestored(*archive.config, restore.time_ms(), request_id, common, program)
+                        : kExitOk;
 }
 
 }  // namespace mainstay::ctl

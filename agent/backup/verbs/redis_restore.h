@@ -27,6 +27,7 @@ class RedisRestore {
   // First one of these. In place, the member's server must be able to load the data.
   absl::Status Plan(const backup::redis::Target& target);
   absl::Status PlanInPlace(const RedisMember& member, backup::redis::Target target);
+  int64_t time_ms() const { return plan_.time_ms(); }
 
   // `to`: a directory; "": in place. A dry run reads the stream, which says how many keys had a lifetime.
   absl::Status Describe(const std::string& to, bool dry_run) const;

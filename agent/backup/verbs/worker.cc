@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "agent/backup/verbs/archive_access.h"
 #include "agent/backup/verbs/backup_list.h"
 #include "agent/backup/verbs/backup_verbs.h"
@@ -185,6 +186,8 @@ int RunWorker(int job_fd, int report_fd) {
   };
   const absl::StatusOr<WorkerRequest> request = ReadJob(job_fd);
   const absl::Status done = request.ok() ? DoJob(*request, program) : request.status();
+  if (request.ok() && request->has_restore())  // a step of a plan has one line
+    output.str(absl::StrReplaceAll(output.str(), {{".\n", ". "}}));
   const bool is_text = !request.ok() || !request->has_list();
   v1::WorkerReport report;
   report.mutable_result()->set_ok(done.ok());

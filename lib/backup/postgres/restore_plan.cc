@@ -157,9 +157,11 @@ absl::StatusOr<ArchiveName> ParseArchiveName(absl::string_view text) {
   ArchiveName out{std::string(text.substr(0, slash)), ""};
   if (slash == absl::string_view::npos) return out;
   out.archive = std::string(text.substr(slash + 1));
-  if (IsId(out.archive) || IsReplicationId(out.archive)) return out;
+  if (IsId(out.archive) || IsReplicationId(out.archive) || IsRedisSystemId(out.archive)) return out;
   return absl::InvalidArgumentError(
-      absl::StrCat("\"", text, "\" names no archive; write it as pg/20261224t001500z_7f3a"));
+      absl::StrCat("\"", text,
+                   "\" names no archive; write it as pg/20261224t001500z_7f3a, "
+                   "or with all 40 digits for Redis (`mainstay backup list -o wide`)"));
 }
 
 Catalog HistoryOf(const Catalog& catalog, const std::string& id, int64_t before_ms) {

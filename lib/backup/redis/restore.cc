@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/object_reader.h"
+#include "lib/backup/redis/lifetimes.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -17,51 +18,8 @@
 namespace mainstay::backup::redis {
 namespace {
 
-// It runs while the file loads, when nothing expires. No key comes or goes meanwhile, so SCAN repeats none.
-constexpr char kShiftScript[] = R"(
-local by = tonumber(ARGV[1])
-local function later(at) return string.format('%.0f', at + by) end
-local function shiftable(at) return at > 0 and at < 2 ^ 45 end
-local has_field_expiry = not redis.pcall('HPEXPIRETIME', 'mainstay:probe', 'FIELDS', 1, 'f').err
-local function shift_fields(key)
-  local cursor = '0'
-  repeat
-    local page = redis.call('HSCAN', key, cursor, 'COUNT', 1000, 'NOVALUES')
-    cursor = page[1]
-    for _, field in ipairs(page[2]) do
-      local at = redis.call('HPEXPIRETIME', key, 'FIELDS', 1, field)[1]
-      if shiftable(at) then redis.call('HPEXPIREAT', key, later(at), 'FIELDS', 1, field) end
-    end
-  until cursor == '0'
-end
-local db = 0
-while not redis.pcall('SELECT', db).err do
-  local cursor = '0'
-  repeat
-    local page = redis.call('SCAN', cursor, 'COUNT', 1000)
-    cursor = page[1]
-    for _, key in ipairs(page[2]) do
-      local at = redis.call('PEXPIRETIME', key)
-      if shiftable(at) then redis.call('PEXPIREAT', key, later(at)) end
-      if has_field_expiry and redis.call('TYPE', key).ok == 'hash' then shift_fields(key) end
-    end
-  until cursor == '0'
-  db = db + 1
-end
-)";
-
-std::string Encode(const std::vector<std::string>& command) {
-  std::string out = absl::StrCat("*", command.size(), "\r\n");
-  for (const std::string& word : command) absl::StrAppend(&out, "$", word.size(), "\r\n", word, "\r\n");
-  return out;
-}
-
-// A member starts as a replica that serves nothing, and would refuse the script even from its own file.
-std::string ShiftCommands(int64_t by_ms) {
-  const auto serve = [](const char* value) {
-    return Encode({"CONFIG", "SET", "replica-serve-stale-data", value});
-  };
-  return serve("yes") + Encode({"EVAL", kShiftScript, "0", absl::StrCat(by_ms)}) + serve("no");
+bool DelaysFields(const RestorePlan& plan) {
+  return std::any_of(plan.writers.begin(), plan.writers.end(), NeedsFieldDelay);
 }
 
 absl::Status CheckRead(const absl::Status& status, const std::string& name, uint64_t bytes,
@@ -93,7 +51,7 @@ absl::Status Restore::ReadSnapshot(const Sink& sink) {
 }
 
 absl::StatusOr<StreamCut> Restore::ReadStream(const Sink& sink) {
-  StreamScanner scanner(plan_.target_ms);
+  StreamScanner scanner(plan_.target_ms, DelaysFields(plan_));
   ObjectReader reader(store_, plan_.steps.size(), [this](size_t i) { return plan_.steps[i].object; },
                       {.on_read = [this](uint64_t n) { Count(n); }});
   for (const RestorePlan::Step& step : plan_.steps) {
@@ -104,7 +62,7 @@ absl::StatusOr<StreamCut> Restore::ReadStream(const Sink& sink) {
       if (from >= to || scanner.done()) return absl::OkStatus();
       bytes = bytes.substr(from - begin, to - from);
       MAINSTAY_RETURN_IF_ERROR(scanner.Feed(bytes));
-      return sink ? sink(bytes) : absl::OkStatus();
+      return sink ? sink(scanner.output()) : absl::OkStatus();
     };
     const absl::Status read = reader.Next(use, true);
     MAINSTAY_RETURN_IF_ERROR(
@@ -112,6 +70,7 @@ absl::StatusOr<StreamCut> Restore::ReadStream(const Sink& sink) {
     if (scanner.done()) break;
   }
   StreamCut out = scanner.cut();
+  if (plan_.witnessed_ms < out.unmarked_until_ms) out.unmarked_until_ms = 0;  // they came after the target
   out.databases = std::max({out.databases, plan_.snapshot.databases, plan_.snapshot.selected + 1});
   return out;
 }
@@ -123,14 +82,15 @@ absl::StatusOr<StreamCut> Restore::WriteFile(const std::string& path, bool shift
     sync_file_range(fd.get(), 0, 0, SYNC_FILE_RANGE_WRITE);  // the disk works meanwhile; fsync has any error
     return WriteFd(fd.get(), bytes, path);
   };
-  const std::string select = Encode({"SELECT", absl::StrCat(plan_.snapshot.selected)});
+  const std::string between = (DelaysFields(plan_) ? DelayFields() : "") +
+                              EncodeCommand({"SELECT", absl::StrCat(plan_.snapshot.selected)});
   MAINSTAY_RETURN_IF_ERROR(ReadSnapshot(append));
-  MAINSTAY_RETURN_IF_ERROR(append(select));
+  MAINSTAY_RETURN_IF_ERROR(append(between));
   MAINSTAY_ASSIGN_OR_RETURN(const StreamCut cut, ReadStream(append));
-  if (ftruncate(fd.get(), static_cast<off_t>(plan_.snapshot.stream.bytes + select.size() + cut.bytes)) != 0)
+  if (ftruncate(fd.get(), static_cast<off_t>(plan_.snapshot.stream.bytes + between.size() + cut.bytes)) != 0)
     return ErrnoStatus(errno, "cutting", path);
-  if (shift)
-    MAINSTAY_RETURN_IF_ERROR(append(ShiftCommands(std::max<int64_t>(0, UnixMillis() - plan_.time_ms()))));
+  const int64_t shift_ms = shift ? std::max<int64_t>(0, UnixMillis() - plan_.time_ms()) : 0;
+  MAINSTAY_RETURN_IF_ERROR(append(SettleLifetimes(DelaysFields(plan_), shift_ms)));
   if (fsync(fd.get()) != 0) return ErrnoStatus(errno, "writing", path);
   return cut;
 }

@@ -20,12 +20,15 @@ struct Choice {
 
 int64_t NextSecond(int64_t ms) { return (ms + 999) / 1000 * 1000; }
 
-std::string Alternatives(const std::vector<History>& histories) {
+// The ranges around `near_ms`.
+std::string Alternatives(const std::vector<History>& histories, int64_t near_ms = INT64_MAX) {
   constexpr size_t kShown = 3;
   std::vector<std::string> ranges;
   std::string damage;
+  bool passed = false;
   for (const History& history : histories) {
     for (const Window& window : history.windows) {
+      if (std::exchange(passed, passed || window.from_ms() > near_ms)) break;
       const int64_t from = NextSecond(window.from_ms());
       ranges.push_back(FormatUtcSeconds(from) +
                        (window.to_ms() > from ? " to " + FormatUtcSeconds(window.to_ms()) : ""));
@@ -38,8 +41,16 @@ std::string Alternatives(const std::vector<History>& histories) {
     }
   }
   if (ranges.empty()) return damage + "there is no whole base backup";
-  return absl::StrCat(damage, "these times can be restored: ", absl::StrJoin(ranges, ", "),
+  return absl::StrCat(damage,
+                      "these times can be restored (--time, restore.time): ", absl::StrJoin(ranges, ", "),
                       " (`mainstay backup list` shows all)");
+}
+
+const char* WhyNotYet(const History& newest, int64_t time_ms) {
+  if (time_ms > UnixMillis()) return ": it is in the future; check the time zone";
+  if (newest.runs.empty() || time_ms <= newest.runs.back().complete_ms) return "";
+  return ": it is after the last upload. A running cluster uploads within backup.lag of a write, so try "
+         "again then";
 }
 
 bool Covers(const Window& window, int64_t time_ms) {
@@ -61,23 +72,57 @@ std::vector<Choice> ChoicesAt(const std::vector<History>& histories, int64_t tim
   return covering.empty() && snapshots_only ? earlier : covering;
 }
 
-// A cluster that began empty because restore.cluster was forgotten must not pass for the newest state.
+// As --cluster takes them.
+std::string ClusterNames(const Catalog& catalog, const std::set<std::string>& except) {
+  std::map<std::string, int64_t> until;
+  for (const History& history : Histories(catalog))
+    if (!history.windows.empty() && !except.contains(history.origin().system_id))
+      until[history.origin().system_id] = history.windows.back().to_ms();
+  return absl::StrJoin(until, ", ", [&](std::string* out, const auto& one) {
+    absl::StrAppend(out, catalog.root.substr(0, catalog.root.find('/') + 1), one.first, " (until ",
+                    FormatUtcSeconds(one.second), ")");
+  });
+}
+
+// A cluster that began empty because restore.cluster was forgotten must not pass for the newest state. Those that
+// had ended when the last one was restored from another were passed over on purpose.
 absl::Status CheckOneCluster(const Catalog& catalog, const std::vector<Choice>& choices) {
   const std::set<std::string> own = Ancestry(catalog, choices.back().history->origin().system_id);
-  std::map<std::string, std::string> names;
-  bool others = false;
-  for (const Choice& choice : choices) {
-    const Origin& origin = choice.history->origin();
-    if (choice.history->windows.empty()) continue;
-    others = others || !own.contains(origin.system_id);
-    names[origin.system_id] =
-        absl::StrCat(catalog.root.substr(0, catalog.root.find('/') + 1), origin.id, " (until ",
-                     FormatUtcSeconds(choice.history->windows.back().to_ms()), ")");
+  int64_t chosen_ms = 0;
+  for (const StoredArchive& archive : catalog.archives) {
+    const Origin& o = archive.origin;
+    if (own.contains(o.system_id) && !o.restored_from.empty() && o.restored_from != o.system_id)
+      chosen_ms = o.created_ms;
   }
-  if (!others) return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "several clusters have written here; name one in --cluster or restore.cluster: ",
-      absl::StrJoin(names, ", ", [](std::string* out, const auto& name) { *out += name.second; })));
+  for (const Choice& choice : choices) {
+    const History& other = *choice.history;
+    if (!own.contains(other.origin().system_id) && !other.windows.empty() &&
+        other.windows.back().to_ms() > chosen_ms)
+      return absl::FailedPreconditionError(
+          "several clusters have written here; name one in --cluster or restore.cluster: " +
+          ClusterNames(catalog, {}));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<History> HistoriesOf(const Catalog& catalog, const Target& target) {
+  if (IsReplicationId(target.archive)) {
+    const std::optional<History> named = FindHistory(catalog, target.archive);
+    return named ? std::vector{*named} : std::vector<History>();
+  }
+  std::vector<History> out = Histories(catalog);
+  std::string last = target.archive.empty() ? target.system_id : target.archive;
+  if (last.empty()) return out;
+  std::set<std::string> own = Ancestry(catalog, last);
+  for (const StoredArchive& archive : catalog.archives) {
+    const Origin& o = archive.origin;
+    if (!target.archive.empty() && o.restored_from == last &&
+        (target.time_ms == 0 || o.created_ms <= target.time_ms))
+      own.insert(last = o.system_id);
+  }
+  own.insert("");  // an archive that lost its archive.json
+  std::erase_if(out, [&](const History& h) { return !own.contains(h.origin().system_id); });
+  return out;
 }
 
 absl::StatusOr<Choice> Choose(const Catalog& catalog, const std::vector<History>& histories,
@@ -86,8 +131,9 @@ absl::StatusOr<Choice> Choose(const Catalog& catalog, const std::vector<History>
   if (time_ms != 0) {
     choices = ChoicesAt(histories, time_ms);
     if (choices.empty())
-      return absl::OutOfRangeError(
-          absl::StrCat(FormatUtcMillis(time_ms), " cannot be restored; ", Alternatives(histories)));
+      return absl::OutOfRangeError(absl::StrCat(FormatUtcMillis(time_ms), " cannot be restored",
+                                                WhyNotYet(histories.back(), time_ms), "; ",
+                                                Alternatives(histories, time_ms)));
   } else {
     for (const History& history : histories) choices.push_back({&history, history.NewestState()});
     if (choices.back().window == nullptr)
@@ -126,6 +172,9 @@ absl::Status AddSteps(store::ObjectStore* store, const Choice& choice, RestorePl
   }
   std::stable_sort(pieces.begin(), pieces.end(),
                    [](const auto& a, const auto& b) { return a.first.from < b.first.from; });
+  for (const auto& [piece, link] : pieces)
+    if (piece.complete_ms >= plan->target_ms)
+      plan->witnessed_ms = std::min(plan->witnessed_ms, piece.complete_ms);
   std::set<const Origin*> writers;
   for (const auto& [piece, link] : pieces) {
     if (piece.from > at) break;
@@ -155,28 +204,30 @@ uint64_t RestorePlan::stored_bytes() const {
 
 absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog& catalog,
                                         const Target& target) {
-  std::vector<History> histories;
-  if (target.archive.empty()) {
-    histories = Histories(catalog);
-    std::set<std::string> own = Ancestry(catalog, target.system_id);
-    own.insert("");  // an archive that lost its archive.json
-    if (!target.system_id.empty())
-      std::erase_if(histories, [&](const History& h) { return !own.contains(h.origin().system_id); });
-  } else if (std::optional<History> named = FindHistory(catalog, target.archive)) {
-    histories.push_back(*std::move(named));
-  }
+  std::vector<History> histories = HistoriesOf(catalog, target);
+  const std::string names = target.system_id.empty() || !target.archive.empty()
+                                ? ""
+                                : ClusterNames(catalog, Ancestry(catalog, target.system_id));
+  const std::string others =
+      names.empty() ? "" : "Other clusters have written here too; --cluster selects one: " + names;
   if (histories.empty())
-    return absl::NotFoundError(absl::StrCat(
-        "no backup", target.system_id.empty() ? "" : " of this cluster", " is in ", store->Describe(),
-        " under ", catalog.root, target.archive, "; check the storage's URL and the cluster's name"));
+    return absl::NotFoundError(absl::StrCat("no backup", target.system_id.empty() ? "" : " of this cluster",
+                                            " is in ", store->Describe(), " under ", catalog.root,
+                                            target.archive,
+                                            "; check the storage's URL and the cluster's name. ", others));
   if (!target.backup.empty()) MAINSTAY_RETURN_IF_ERROR(SelectSnapshot(target.backup, &histories));
-  MAINSTAY_ASSIGN_OR_RETURN(const Choice choice, Choose(catalog, histories, target.time_ms));
+  const absl::StatusOr<Choice> chosen = Choose(catalog, histories, target.time_ms);
+  if (!chosen.ok())
+    return absl::Status(chosen.status().code(),
+                        absl::StrCat(chosen.status().message(), others.empty() ? "" : ". ", others));
+  const Choice& choice = *chosen;
   const Snapshot& snapshot = *choice.window->SnapshotBefore(target.time_ms == 0 ? INT64_MAX : target.time_ms);
   RestorePlan plan{.root = catalog.root,
                    .target_ms = target.time_ms,
                    .complete_ms = snapshot.time_ms,
                    .snapshot = snapshot,
-                   .writers = {snapshot.server}};
+                   .writers = {snapshot.server},
+                   .others = others};
   for (const History::Link& link : choice.history->links) {
     for (const auto& [id, problem] : link.archive->broken)
       if (!problem.empty() && id.substr(0, kIdTime) >= snapshot.id.substr(0, kIdTime) &&

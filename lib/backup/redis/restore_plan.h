@@ -16,8 +16,10 @@
 namespace mainstay::backup::redis {
 
 struct Target {
-  int64_t time_ms = 0;    // 0: the newest state
-  std::string archive;    // only this one and those that it continues; "": any
+  int64_t time_ms = 0;  // 0: the newest state
+  // Only this one and those that it continues; or a system identifier, for that cluster or the last one that was
+  // restored from it. "": any.
+  std::string archive;
   std::string backup;     // the snapshot to start from; "": the best
   std::string system_id;  // only this cluster and its Ancestry; "": any
 };
@@ -30,11 +32,13 @@ struct RestorePlan {
   };
   std::string root;
   int64_t target_ms = 0;
-  int64_t complete_ms = 0;  // the stream has all writes until then
+  int64_t complete_ms = 0;           // the stream has all writes until then
+  int64_t witnessed_ms = INT64_MAX;  // the first such time of any piece, from the target on
   Snapshot snapshot;
   std::vector<Step> steps;
   std::vector<ServerKind> writers;
   std::vector<std::string> damage;  // of later snapshots, in place of which this one is used
+  std::string others;               // a sentence on clusters that Target::system_id left out
 
   int64_t time_ms() const { return target_ms == 0 ? complete_ms : std::min(target_ms, complete_ms); }
   uint64_t stream_bytes() const { return steps.empty() ? 0 : steps.back().to - snapshot.offset; }

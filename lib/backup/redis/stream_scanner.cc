@@ -7,6 +7,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "lib/backup/redis/lifetimes.h"
 #include "lib/engine/redis/info/names.h"
 
 namespace mainstay::backup::redis {
@@ -53,20 +55,54 @@ void StreamScanner::EndCommand() {
   }
   if (target_ms_ == 0 && !in_transaction_) cut_.bytes = at_;
   words_ = word_ = 0;
+  in_options_ = is_time_ = false;
   for (std::string& word : kept_) word.clear();
+}
+
+// Primaries send HPEXPIREAT KEY TIME ..., and HSETEX KEY ... PXAT TIME ... FIELDS ...
+void StreamScanner::EndWord() {
+  if (is_time_) {
+    std::string text(absl::StripSuffix(option_, "\r\n"));
+    if (int64_t time = 0; absl::SimpleAtoi(text, &time) && time > 0 && time < kDelayBeforeMs)
+      text = absl::StrCat(time + kFieldDelayMs);
+    text = absl::StrCat("$", text.size(), "\r\n", text, "\r\n");
+    output_ += text;
+    at_ += text.size();
+    in_options_ = is_time_ = false;
+  } else if (in_options_) {
+    OnOption();
+  } else if (word_ == 1 && delay_fields_) {
+    is_time_ = IsWord(kept_[0], "hpexpireat");
+    in_options_ = is_time_ || IsWord(kept_[0], "hsetex");
+    fields_end_ = 0;
+  }
+  option_.clear();
+  if (++word_ == words_) EndCommand();
+}
+
+// Options may also follow the fields.
+void StreamScanner::OnOption() {
+  constexpr uint64_t kCountFollows = UINT64_MAX;
+  if (uint32_t count = 0; fields_end_ == kCountFollows && absl::SimpleAtoi(option_, &count)) {
+    fields_end_ = word_ + 2 * uint64_t{count};
+  } else if (word_ > fields_end_) {
+    is_time_ = IsWord(option_, "pxat");
+    if (IsWord(option_, "fields")) fields_end_ = kCountFollows;
+  }
 }
 
 size_t StreamScanner::ReadWord(absl::string_view bytes) {
   const size_t n = std::min<uint64_t>(left_, bytes.size());
   if (word_ < kKeptWords) kept_[word_].append(bytes.data(), std::min(n, kKeptBytes - kept_[word_].size()));
   left_ -= n;
-  at_ += n;
-  if (left_ == 0 && ++word_ == words_) EndCommand();
+  if (in_options_) option_.append(bytes.data(), std::min(n, kKeptBytes - option_.size()));
+  if (!is_time_) at_ += n;
+  if (left_ == 0) EndWord();
   return n;
 }
 
 bool StreamScanner::ReadLength(char c) {
-  ++at_;
+  if (!is_time_) ++at_;
   if (line_bytes_++ == 0) return c == (words_ == 0 ? '*' : '$');
   if (c >= '0' && c <= '9') {
     length_ = length_ * 10 + static_cast<uint64_t>(c - '0');
@@ -83,13 +119,19 @@ bool StreamScanner::ReadLength(char c) {
 }
 
 absl::Status StreamScanner::Feed(absl::string_view bytes) {
+  output_.clear();
+  size_t copied = 0;
   for (size_t i = 0; i < bytes.size() && !done_;) {
+    const bool replaced = is_time_;
+    if (replaced) output_.append(bytes.data() + copied, i - copied);
     if (left_ > 0) {
       i += ReadWord(bytes.substr(i));
     } else if (!ReadLength(bytes[i++])) {
       return absl::DataLossError(absl::StrCat("byte ", at_, " after the snapshot is no part of a command"));
     }
+    if (replaced) copied = i;
   }
+  output_.append(bytes.data() + copied, bytes.size() - copied);
   return absl::OkStatus();
 }
 

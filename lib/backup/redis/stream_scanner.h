@@ -25,7 +25,7 @@ struct TimeMark {
 };
 
 struct StreamCut {
-  uint64_t bytes = 0;             // to restore
+  uint64_t bytes = 0;             // of the output, to restore
   std::optional<TimeMark> mark;   // the last one in them
   int64_t unmarked_until_ms = 0;  // not 0: writes of unknown time follow, some perhaps before the target
   int64_t databases = 1;          // the highest number in use, plus one
@@ -33,10 +33,13 @@ struct StreamCut {
 
 class StreamScanner {
  public:
-  explicit StreamScanner(int64_t target_ms) : target_ms_(target_ms) {}  // 0: the end
+  // `target_ms` 0: the end. `delay_fields`: see lifetimes.h.
+  explicit StreamScanner(int64_t target_ms, bool delay_fields = false)
+      : target_ms_(target_ms), delay_fields_(delay_fields) {}
 
   absl::Status Feed(absl::string_view bytes);
-  bool done() const { return done_; }  // a later mark was seen
+  const std::string& output() const { return output_; }  // of the last Feed: its bytes, but for that delay
+  bool done() const { return done_; }                    // a later mark was seen
   const StreamCut& cut() const { return cut_; }
 
  private:
@@ -44,12 +47,19 @@ class StreamScanner {
 
   size_t ReadWord(absl::string_view bytes);
   bool ReadLength(char c);
+  void EndWord();
+  void OnOption();
   void EndCommand();
   void OnMark(const TimeMark& mark);
 
   const int64_t target_ms_;
+  const bool delay_fields_;
   StreamCut cut_;
-  uint64_t at_ = 0;
+  std::string output_;
+  uint64_t at_ = 0;     // in the output
+  std::string option_;  // the word that is being read, if it is or may precede a field's time
+  bool in_options_ = false, is_time_ = false;
+  uint64_t fields_end_ = 0;               // the last word of HSETEX's fields and values
   uint64_t length_ = 0, line_bytes_ = 0;  // of the line "*3" or "$5" that is being read
   uint64_t words_ = 0, word_ = 0;         // of the command; 0 words: between commands
   uint64_t left_ = 0;                     // of the word, with its CR LF

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <utility>
 
+#include <sys/stat.h>
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -12,6 +13,7 @@
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/redis/data/restored.h"
 #include "lib/engine/redis/data_dir.h"
 
 namespace mainstay::engine::redis {
@@ -21,6 +23,16 @@ using std::chrono::seconds;
 
 constexpr char kOld[] = "old-";  // prefix of a folder in the data directory; Unix time follows
 constexpr char kDelete[] = "delete it when it is no longer needed";
+
+// A restore that is under way keeps writing.
+bool IsAbandoned(const std::string& folder) {
+  constexpr int64_t kQuietSeconds = 600;
+  std::error_code error;
+  const std::filesystem::directory_iterator first(folder, error);
+  struct stat about {};
+  return first != std::filesystem::directory_iterator() && stat(first->path().c_str(), &about) == 0 &&
+         UnixMillis() / 1000 - about.st_mtime > kQuietSeconds;
+}
 
 bool IsOld(absl::string_view name) {
   return absl::ConsumePrefix(&name, kOld) && !name.empty() &&
@@ -84,6 +96,8 @@ void DataDir::SeeOldFolders() {
           absl::StrCat(path, " has the data from before this member joined the cluster: ", kDelete));
     if (name.starts_with(kBeforeRestore))
       warnings.push_back(absl::StrCat(path, " has the data from before a restore: ", kDelete));
+    if (name == kRestoredFolder && IsAbandoned(path))
+      warnings.push_back(absl::StrCat(path, " has the files of a restore that did not finish: ", kDelete));
     if (name == kDamagedFolder)
       warnings.push_back(absl::StrCat(
           path, " has saved data with which ", options_.program, " did not start: ",

@@ -19,6 +19,7 @@
 #include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/data/restored.h"
 #include "lib/engine/redis/engine.h"
+#include "lib/engine/redis/info/memory_budget.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -29,6 +30,15 @@ constexpr char kSwapState[] = "state.json";  // the former DataState; written on
 absl::Status Rename(const std::string& from, const std::string& to) {
   if (rename(from.c_str(), to.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, "moving", from);
   return SyncDir(DirName(to));
+}
+
+// An open server would evict the excess. A cache that was full may come back a little larger.
+absl::Status CheckFits(const MemoryFacts& memory) {
+  if (memory.max == 0 || memory.policy == "noeviction" || memory.used <= memory.max + memory.max / 10)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the restored data take ", Megabytes(memory.used), ", and maxmemory is ", Megabytes(memory.max),
+      ", so the former ones stay: raise redis.parameters.maxmemory, or restore with --to"));
 }
 
 }  // namespace
@@ -104,9 +114,17 @@ absl::StatusOr<RestoredNote> RedisEngine::CheckRestored(MonoTime deadline) {
 absl::Status RedisEngine::FindRestored(const std::string& prepared_by, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
-  if (!prepared_by.empty() &&
-      ReadRestoredNote(options_.data_dir).value_or(RestoredNote()).request == prepared_by)
-    return absl::AlreadyExistsError("the restored data are in place");
+  if (const auto loaded = ReadRestoredNote(options_.data_dir);
+      loaded.ok() && loaded->request == prepared_by) {
+    // After a restart, a replica with the former data may win the election.
+    const absl::StatusOr<Info> info = server_.FetchInfo(deadline);
+    if (info.ok() && info->server && info->server->run_id == loaded->run_id && info->replication &&
+        info->replication->role == Role::kPrimary)
+      return absl::AlreadyExistsError("the restored data are in place");
+    return absl::FailedPreconditionError(
+        "the server lost its role after it had loaded the restored data, so the cluster may have the former "
+        "ones: restore again");
+  }
   MAINSTAY_ASSIGN_OR_RETURN(const RestoredNote note, CheckRestored(deadline));
   if (prepared_by.empty() || note.request == prepared_by) return absl::OkStatus();
   return absl::FailedPreconditionError(
@@ -160,6 +178,7 @@ absl::Status RedisEngine::PutRestored(DataState next, MonoTime deadline) {
         absl::StrCat("the restored data were not loaded, and the former ones stay: ", started.message(),
                      ". Check the server's log and memory, and redis.start_timeout"));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
+  MAINSTAY_RETURN_IF_ERROR(CheckFits(info.memory.value_or(MemoryFacts{})));
   next.run_id = note.run_id = info.server.value_or(ServerFacts{}).run_id;
   next.keys = info.keys.value_or(0) > 0;
   next.loaded = SavedFile::kAof;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/part_writer.h"
+#include "lib/backup/redis/lifetimes.h"
 #include "lib/backup/redis/restore.h"
 #include "lib/backup/redis/retention.h"
 #include "lib/backup/redis/spool.h"
@@ -22,16 +23,11 @@ std::string Id(char digit) {
   std::string out(40, digit);
   return out;
 }
-std::string Resp(const std::vector<std::string>& words) {
-  std::string out = absl::StrCat("*", words.size(), "\r\n");
-  for (const std::string& word : words) absl::StrAppend(&out, "$", word.size(), "\r\n", word, "\r\n");
-  return out;
-}
 std::string Mark(int second, int resumed = 0) {
-  return Resp({"SPUBLISH", "mainstay:time", absl::StrCat(At(second), " ", resumed, " 5 2 0")});
+  return EncodeCommand({"SPUBLISH", "mainstay:time", absl::StrCat(At(second), " ", resumed, " 5 2 0")});
 }
 // One write in each second, named by a letter.
-std::string Write(char letter, int second) { return Resp({"INCR", {'<', letter}}) + Mark(second); }
+std::string Write(char letter, int second) { return EncodeCommand({"INCR", {'@', letter}}) + Mark(second); }
 uint64_t OffsetAt(int second) { return Write('a', 0).size() * static_cast<uint64_t>(second); }
 ServerKind Kind(bool valkey, const char* version, std::vector<std::string> modules = {}) {
   return {engine::redis::ParseVersion(valkey, version), std::move(modules)};
@@ -79,7 +75,7 @@ class RedisArchive : public testing::Test {
     const std::string folder = RootOf("c") + s.Folder();
     PartWriter writer(store_.get(), folder, SnapshotPartName, {}, [](const BackupProgress&) {});
     writer.Begin({.name = "dump"});
-    for (const char letter : letters) EXPECT_TRUE(writer.Data(std::string{'<', letter}).ok());
+    for (const char letter : letters) EXPECT_TRUE(writer.Data(std::string{'@', letter}).ok());
     EXPECT_TRUE(writer.End().ok());
     s.stream = writer.streams()[0];
     EXPECT_TRUE(store_->PutNew(folder + "done.json", store::Content::OfText(ToJson(s)), {}).ok());
@@ -94,7 +90,7 @@ class RedisArchive : public testing::Test {
     const std::string file = ReadFile(dir_ + "/to/appendonlydir/appendonly.aof.1.base.aof", kMaxInfo).value();
     std::string out;
     for (size_t i = 1; i < file.size(); ++i)
-      if (file[i - 1] == '<') out += file[i];
+      if (file[i - 1] == '@') out += file[i];
     return out;
   }
   void Expire(int since, int now) {
@@ -157,8 +153,13 @@ TEST_F(RedisArchive, AnEmptySuccessorDoesNotPassForTheNewestState) {
   EXPECT_EQ(Restored({}), "AB");
   Begin('3', 8, 0, "forgot");
   Save('3', 9, "");
-  EXPECT_THAT(Restored({}), HasSubstr("c/" + Id('2')));
+  EXPECT_THAT(Restored({}), HasSubstr("c/restored"));
+  EXPECT_EQ(Restored({.archive = "s"}), "AB");
+  EXPECT_THAT(Restored({.time_ms = At(6), .system_id = "forgot"}), HasSubstr("c/restored"));
   EXPECT_EQ(Restored({.system_id = "restored"}), "AB");
+  Begin('4', 11, 0, "again", "restored");
+  Save('4', 12, "ABC");
+  EXPECT_EQ(Restored({}), "ABC");
 }
 
 TEST_F(RedisArchive, RetentionKeepsEverySecondOfItsPeriod) {
@@ -183,15 +184,34 @@ TEST_F(RedisArchive, RetentionKeepsEverySecondOfItsPeriod) {
 }
 
 TEST(RedisStream, NeitherAValueNorATransactionIsCut) {
-  const std::string whole = Write('a', 1) + Resp({"SET", "k", Mark(2)});
-  const std::string stream = whole + Resp({"MULTI"}) + Write('b', 2);
+  const std::string whole = Write('a', 1) + EncodeCommand({"SET", "k", Mark(2)});
+  const std::string stream = whole + EncodeCommand({"MULTI"}) + Write('b', 2);
   StreamScanner newest(0), timed(At(2));
   ASSERT_TRUE(newest.Feed(stream).ok());
   EXPECT_EQ(newest.cut().bytes, whole.size());
-  ASSERT_TRUE(timed.Feed(stream + Resp({"EXEC"}) + Mark(9, 1)).ok());
+  ASSERT_TRUE(timed.Feed(stream + EncodeCommand({"EXEC"}) + Mark(9, 1)).ok());
   EXPECT_EQ(timed.cut().bytes, OffsetAt(1));
   EXPECT_EQ(timed.cut().unmarked_until_ms, At(9));
   EXPECT_TRUE(absl::IsDataLoss(StreamScanner(0).Feed(stream.substr(1))));
+}
+
+TEST(RedisStream, OnlyTheTimesOfFieldsAreDelayed) {
+  const auto commands = [](const std::string& time) {
+    return EncodeCommand({"HPEXPIREAT", "k", time, "FIELDS", "1", "7"}) +
+           EncodeCommand({"SET", "k", "v", "PXAT", "7"}) +
+           EncodeCommand({"hsetex", "PXAT", "FXX", "PXAT", time, "FIELDS", "1", "PXAT", "7"}) +
+           EncodeCommand({"HSETEX", "k", "FIELDS", "1", "PXAT", "7", "pxat", time});
+  };
+  const std::string stream = commands("7");
+  for (size_t split = 0; split < stream.size(); ++split) {
+    StreamScanner scanner(0, true);
+    ASSERT_TRUE(scanner.Feed(stream.substr(0, split)).ok());
+    std::string output = scanner.output();
+    ASSERT_TRUE(scanner.Feed(stream.substr(split)).ok());
+    output += scanner.output();
+    ASSERT_EQ(output, commands("10000000000007"));
+    ASSERT_EQ(scanner.cut().bytes, output.size());
+  }
 }
 
 TEST(RedisLayout, AChangedDigitIsNoticed) {

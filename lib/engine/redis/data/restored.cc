@@ -50,7 +50,7 @@ absl::Status CheckCanLoad(const ServerKind& server, const std::vector<ServerKind
     if (older || !CanRead(own, FormatOf(version)))
       return absl::FailedPreconditionError(
           absl::StrCat("the backup was written by ", version.ToString(), ", and ", own.ToString(),
-                       " cannot be trusted to load it: restore it with that version or a newer one"));
+                       " cannot be trusted to load it: use that server, or a newer version of it"));
     for (const std::string& module : modules) {
       if (std::find(server.modules.begin(), server.modules.end(), module) != server.modules.end()) continue;
       return absl::FailedPreconditionError(

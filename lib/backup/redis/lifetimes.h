@@ -1,0 +1,29 @@
+// Commands in a restored file that change lifetimes while it loads, when nothing expires.
+//
+// That is not quite true of hash fields in Redis (7.4 to 8.8 at least; Valkey is right): its loader takes a field
+// that is past due for missing, so HPERSIST, HINCRBY and HSETEX FXX go wrong. So during the replay all fields
+// expire kFieldDelayMs later: those of the snapshot by DelayFields, those of the stream by StreamScanner.
+#ifndef MAINSTAY_LIB_BACKUP_REDIS_LIFETIMES_H_
+#define MAINSTAY_LIB_BACKUP_REDIS_LIFETIMES_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "lib/backup/redis/layout.h"
+
+namespace mainstay::backup::redis {
+
+inline constexpr int64_t kFieldDelayMs = 10'000'000'000'000;  // 317 years
+inline constexpr int64_t kDelayBeforeMs = 5 * kFieldDelayMs;  // later times stay: the server takes up to 2^46
+
+bool NeedsFieldDelay(const ServerKind& writer);
+std::string DelayFields();
+// Ends the delay, if `delayed`, and adds `shift_ms` to the lifetimes of all keys and fields.
+std::string SettleLifetimes(bool delayed, int64_t shift_ms);
+
+std::string EncodeCommand(const std::vector<std::string>& command);
+
+}  // namespace mainstay::backup::redis
+
+#endif  // MAINSTAY_LIB_BACKUP_REDIS_LIFETIMES_H_
