@@ -1,6 +1,6 @@
 // One input of the fuzzer of RabbitMQ's declarations and definitions: a letter that picks the reader, then
-// its bytes. 'y' a file of what there shall be, 'd' a document of definitions, 't' what a node answers. Also
-// used by the replay test.
+// its bytes. 'y' a file of what there shall be, 'd' a document of definitions, 't' what a node answers,
+// 's' a name on a storage, 'r' the record of a restore. Also used by the replay test.
 #ifndef MAINSTAY_TEST_FUZZ_DECLARED_FUZZ_H_
 #define MAINSTAY_TEST_FUZZ_DECLARED_FUZZ_H_
 
@@ -11,6 +11,8 @@
 #include "lib/rabbitmq/definitions/declared_users.h"
 #include "lib/rabbitmq/definitions/definitions.h"
 #include "lib/rabbitmq/definitions/drift.h"
+#include "lib/rabbitmq/definitions/initial_restore.h"
+#include "lib/rabbitmq/definitions/stored_backups.h"
 #include "lib/rabbitmq/definitions/topology.h"
 #include "lib/rabbitmq/erlang/text/codec.h"
 #include "test/fuzz/fail.h"
@@ -46,10 +48,25 @@ inline void FuzzTopology(const std::string& in) {
   FuzzSame(ResolveUsers(*topology, Json::object(), secret).definitions, in);
 }
 
+inline void FuzzStoredName(const std::string& in) {
+  if (const auto stored = ParseStoredBackup(in); stored && stored->Object() != in)
+    FuzzFailed("declared", "another object", in);
+  if (const auto archive = ParseArchiveName(in); archive.ok() && archive->ToString() != in)
+    FuzzFailed("declared", "another archive", in);
+}
+
+inline void FuzzRestoreRecord(const std::string& in) {
+  const RestoreRecord record = DecodeRestoreRecord(in, "id");
+  if (DecodeRestoreRecord(EncodeRestoreRecord(record, "id"), "id") != record)
+    FuzzFailed("declared", "another record", in);
+}
+
 inline void FuzzDeclared(const uint8_t* data, size_t size) {
   if (size == 0) return;
   const std::string in(reinterpret_cast<const char*>(data) + 1, size - 1);
   if (data[0] == 'y') return FuzzTopology(in);
+  if (data[0] == 's') return FuzzStoredName(in);
+  if (data[0] == 'r') return FuzzRestoreRecord(in);
   if (data[0] == 'd') {
     if (const auto definitions = ReadDefinitions(in); definitions.ok()) FuzzSame(*definitions, in);
     return;

@@ -22,22 +22,6 @@ namespace {
 
 constexpr char kPrefix[] = "definitions-";
 constexpr char kSuffix[] = ".json";
-constexpr size_t kLargest = size_t{64} << 20;
-
-// Sorts the objects, so that equal definitions give equal text: a node lists them in any order.
-std::string Document(const Json& definitions) {
-  Json sorted = definitions;
-  for (const DefinitionKind& kind : DefinitionKinds()) {
-    const auto list = sorted.find(kind.key);
-    if (list == sorted.end()) continue;
-    std::vector<std::pair<std::string, Json>> objects;
-    for (Json& object : *list) objects.emplace_back(ObjectKey(kind, object), std::move(object));
-    std::sort(objects.begin(), objects.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
-    *list = Json::array();
-    for (auto& [key, object] : objects) list->push_back(std::move(object));
-  }
-  return sorted.dump(1, ' ', false, Json::error_handler_t::replace) + "\n";
-}
 
 timespec ToTimespec(int64_t unix_ms) {
   return {.tv_sec = static_cast<time_t>(unix_ms / 1000),
@@ -52,6 +36,26 @@ absl::Status SetTime(const std::string& path, int64_t unix_ms) {
 }
 
 }  // namespace
+
+// Sorts the objects, so that equal definitions give equal text: a node lists them in any order.
+std::string BackupText(const Json& definitions) {
+  Json sorted = definitions;
+  for (const DefinitionKind& kind : DefinitionKinds()) {
+    const auto list = sorted.find(kind.key);
+    if (list == sorted.end()) continue;
+    std::vector<std::pair<std::string, Json>> objects;
+    for (Json& object : *list) objects.emplace_back(ObjectKey(kind, object), std::move(object));
+    std::sort(objects.begin(), objects.end(), [](const auto& a, const auto& b) { return a.first < b.first; });
+    *list = Json::array();
+    for (auto& [key, object] : objects) list->push_back(std::move(object));
+  }
+  return sorted.dump(1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+std::string BackupFileName(int64_t unix_ms) {
+  return absl::StrCat(kPrefix, absl::StrReplaceAll(FormatUtcMillis(unix_ms), {{"-", ""}, {":", ""}}),
+                      kSuffix);
+}
 
 absl::StatusOr<std::vector<Backup>> ListBackups(const std::string& dir) {
   std::vector<Backup> out;
@@ -79,16 +83,15 @@ absl::StatusOr<Backup> KeepBackup(const std::string& dir, const Json& definition
                                   size_t keep) {
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Backup> before, ListBackups(dir));
-  const std::string text = Document(definitions);
+  const std::string text = BackupText(definitions);
   if (!before.empty()) {
-    const auto newest = ReadFile(before.front().path, kLargest);
+    const auto newest = ReadFile(before.front().path, kMaxBackupBytes);
     if (newest.ok() && *newest == text) {
       MAINSTAY_RETURN_IF_ERROR(SetTime(before.front().path, unix_ms));
       return Backup{before.front().path, unix_ms};
     }
   }
-  const std::string when = absl::StrReplaceAll(FormatUtcMillis(unix_ms), {{"-", ""}, {":", ""}});
-  Backup out{absl::StrCat(dir, "/", kPrefix, when, kSuffix), unix_ms};
+  Backup out{absl::StrCat(dir, "/", BackupFileName(unix_ms)), unix_ms};
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(out.path, text));
   MAINSTAY_RETURN_IF_ERROR(SetTime(out.path, unix_ms));
   for (size_t i = std::max<size_t>(keep, 1) - 1; i < before.size(); ++i) {

@@ -20,6 +20,12 @@ struct Backup {
   int64_t unix_ms = 0;  // when it last matched the broker's definitions
 };
 
+inline constexpr size_t kMaxBackupBytes = size_t{64} << 20;
+
+// The content and the name of a backup, in a directory or on a storage (stored_backups.h).
+std::string BackupText(const Json& definitions);
+std::string BackupFileName(int64_t unix_ms);
+
 // Newest first. A directory that is not there has none.
 absl::StatusOr<std::vector<Backup>> ListBackups(const std::string& dir);
 

@@ -57,6 +57,13 @@ class Broker : public erlang::Caller {
       return Term::List(std::move(out));
     }
     if (call == "rabbit_feature_flags:enable_all") return Term::Atom("ok");
+    if (call == "rabbit_nodes:persistent_cluster_id") return Term::Binary(cluster_id);
+    if (call == "rabbit_runtime_parameters:value_global")
+      return global.empty() ? Term::Atom("not_found") : Term::Binary(global);
+    if (call == "rabbit_runtime_parameters:set_global") {
+      global = arguments[1].text();
+      return Term::Atom("ok");
+    }
     if (call == "application:set_env") {
       kept = arguments[2].text();
       return Term::Atom("ok");
@@ -72,6 +79,8 @@ class Broker : public erlang::Caller {
   std::string refuses;  // imports that have this text
   std::string ignores;  // objects that have this text: "ok", and nothing is made
   std::string kept;     // of application:set_env
+  std::string global;   // of set_global
+  std::string cluster_id = "one";
   bool lists_nothing = false;
 
  private:
