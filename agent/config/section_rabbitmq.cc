@@ -1,8 +1,13 @@
 // The section rabbitmq, and what RabbitMQ requires of other sections.
+#include <map>
+#include <set>
+#include <string>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/config/address_list.h"
 #include "agent/config/check.h"
+#include "agent/config/schema.h"
 #include "agent/config/section.h"
 #include "lib/rabbitmq/conf/conf.h"
 #include "mainstay/v1/config.pb.h"
@@ -74,11 +79,35 @@ void Definitions(const v1::Rabbitmq& r, const AddProblem& add) {
                std::chrono::hours(24 * 30), add);
 }
 
+// Lists the settings that apply, so that one that is added for another engine is refused, too. Defaults pass,
+// because `mainstay config print` writes them.
+void RefuseUnusedBackupSettings(const v1::AgentConfig& m, const AddProblem& add) {
+  const std::set<std::string> used = {"backup.url",   "backup.credentials", "backup.ca",
+                                      "backup.keep",  "backup.recipients",  "restore.cluster",
+                                      "restore.time", "restore.url",        "restore.credentials",
+                                      "restore.ca",   "restore.identity"};
+  v1::AgentConfig presets;
+  schema::Trace trace;
+  schema::ApplyPresets(&presets, &trace);
+  std::map<std::string, std::string> defaults;
+  for (const schema::Leaf& leaf : schema::Flatten(presets)) defaults[leaf.path] = leaf.text;
+  for (const schema::Leaf& leaf : schema::Flatten(m)) {
+    const bool backup = absl::StartsWith(leaf.path, "backup.");
+    if (!backup && !absl::StartsWith(leaf.path, "restore.")) continue;
+    if (used.count(leaf.path) > 0 || leaf.text == defaults[leaf.path]) continue;
+    add(leaf.path, leaf.text, "does not apply to RabbitMQ, whose backups have only definitions",
+        backup ? "remove it; rabbitmq.backup_interval says how often they are made, backup.keep how long "
+                 "they stay"
+               : "remove it");
+  }
+}
+
 void CheckRabbitmq(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Rabbitmq& r = m.rabbitmq();
   Places(r, add);
   Probe(r, add);
   Definitions(r, add);
+  RefuseUnusedBackupSettings(m, add);
   for (const auto& [name, value] : r.parameters()) {
     const auto problem = rabbitmq::CheckParameter(name, value);
     if (!problem.what.empty())
