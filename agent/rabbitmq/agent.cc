@@ -13,6 +13,7 @@
 #include "agent/rabbitmq/clustered_node.h"
 #include "agent/rabbitmq/definitions_loader.h"
 #include "agent/rabbitmq/definitions_manager.h"
+#include "agent/rabbitmq/definitions_restorer.h"
 #include "agent/rabbitmq/forwarder.h"
 #include "agent/rabbitmq/node/agent_api.h"
 #include "agent/rabbitmq/node/node.h"
@@ -69,7 +70,9 @@ class RabbitAgent final : public Agent, private Part {
 
   void BuildNode();
   absl::Status BuildMaintenance();
+  void BuildDefinitions(const std::string& ns);
   ApiExtras Extras();
+  void UpdateLoading();
   void Changed();
   void Show();
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
@@ -79,6 +82,7 @@ class RabbitAgent final : public Agent, private Part {
   std::unique_ptr<FenceKeeper> shim_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<Maintenance> maintenance_;
+  std::unique_ptr<DefinitionsRestorer> restorer_;
   std::unique_ptr<DefinitionsManager> definitions_manager_;
   std::unique_ptr<DefinitionsLoader> loader_;
   std::shared_ptr<rabbitmq::SettingsGuard> settings_;
@@ -129,9 +133,28 @@ void RabbitAgent::BuildNode() {
   node_ = std::make_unique<Node>(config_, parts);
 }
 
+void RabbitAgent::BuildDefinitions(const std::string& ns) {
+  const auto leads = [this] { return maintenance_->Leads(); };
+  const auto changed = [this] {
+    UpdateLoading();
+    Show();
+  };
+  restorer_ = std::make_unique<DefinitionsRestorer>(
+      config_, DefinitionsRestorer::Parts{&loop_, outputs_->audit(), node_.get(), leads, changed});
+  definitions_manager_ = std::make_unique<DefinitionsManager>(
+      config_, DefinitionsManager::Parts{&loop_, outputs_->audit(), node_.get(), leads, changed,
+                                         [this] { return restorer_->unfinished(); }, ns});
+  loader_ = std::make_unique<DefinitionsLoader>(
+      config_,
+      DefinitionsLoader::Parts{&loop_, outputs_->audit(), node_.get(), changed,
+                               [config = config_](const std::string& reason, const std::string& note) {
+                                 PostPodEvent(config, reason, note);
+                               }});
+}
+
 absl::Status RabbitAgent::Build() {
-  if (const auto pod = kube::LoadConfig(""); pod.ok())
-    MAINSTAY_RETURN_IF_ERROR(CheckNodeIsOfPod(config_.rabbitmq.node, pod->ns));
+  const auto pod = kube::LoadConfig("");
+  if (pod.ok()) MAINSTAY_RETURN_IF_ERROR(CheckNodeIsOfPod(config_.rabbitmq.node, pod->ns));
   started_at_ = loop_.Now();
   journal_ = std::make_unique<AgentJournal>(outputs_->audit());
   shim_ = std::make_unique<FenceKeeper>(&loop_, config_.shim_socket);
@@ -139,15 +162,7 @@ absl::Status RabbitAgent::Build() {
   validator_ = std::make_unique<SettingsValidator>(config_, &loop_, settings_, [this] { Show(); });
   MAINSTAY_ASSIGN_OR_RETURN(tls_, OpenTls(config_));
   MAINSTAY_RETURN_IF_ERROR(BuildMaintenance());
-  definitions_manager_ = std::make_unique<DefinitionsManager>(
-      config_, DefinitionsManager::Parts{&loop_, outputs_->audit(), node_.get(),
-                                         [this] { return maintenance_->Leads(); }, [this] { Show(); }});
-  loader_ = std::make_unique<DefinitionsLoader>(
-      config_,
-      DefinitionsLoader::Parts{&loop_, outputs_->audit(), node_.get(), [this] { Show(); },
-                               [config = config_](const std::string& reason, const std::string& note) {
-                                 PostPodEvent(config, reason, note);
-                               }});
+  BuildDefinitions(pod.ok() ? pod->ns : "");
   api_ = std::make_unique<RabbitmqApi>(
       &loop_,
       [this](const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
@@ -158,7 +173,7 @@ absl::Status RabbitAgent::Build() {
 
   for (Part* part : std::initializer_list<Part*>{forwarder_.get(), shim_.get(), this, maintenance_.get(),
                                                  volume_worker_.get(), validator_.get(), loader_.get(),
-                                                 definitions_manager_.get()})
+                                                 restorer_.get(), definitions_manager_.get()})
     parts_.Add(part);
   return OpenServers(api_.get(), nullptr, forwarder_->scraper(), Extras());
 }
@@ -184,7 +199,7 @@ ApiExtras RabbitAgent::Extras() {
 
 void RabbitAgent::Start() {
   maintenance_->Begin(node_.get());
-  loader_->Begin();
+  UpdateLoading();
   node_->Begin();
   shim_->Connect(node_.get(), [](uint64_t) {});
 }
@@ -196,10 +211,17 @@ void RabbitAgent::Shutdown() {
 
 // ---- status ----
 
+void RabbitAgent::UpdateLoading() {
+  const std::string restoring = restorer_->Loading();
+  node_->SetLoading(restoring.empty() ? loader_->Loading() : restoring);
+}
+
 void RabbitAgent::Changed() {
   maintenance_->OnNode(*node_->View());
+  restorer_->OnNode();
   definitions_manager_->OnNode();
   loader_->OnNode();
+  UpdateLoading();
   validator_->OnNode(*node_->View());
   const std::string key = absl::StrCat(ViewKey(*node_->View()), maintenance_->ShownKey(),
                                        forwarder_->Warnings(*node_->View()).size());
@@ -215,6 +237,8 @@ void RabbitAgent::Show() {
   view.agent_version = MAINSTAY_VERSION;
   rpc::BrokerView broker = ShowBroker(*node, config_.rabbitmq.node);
   definitions_manager_->Fill(&broker);
+  if (maintenance_->Leads()) restorer_->AddLines(&broker.upkeep);
+  restorer_->AddWarnings(&view.warnings);
   view.broker = std::make_shared<const rpc::BrokerView>(std::move(broker));
   for (std::string& r : definitions_manager_->Risks()) view.risks.push_back(std::move(r));
   for (std::string& w : forwarder_->Warnings(*node)) rpc::Warn(&view, rpc::Topic::kAudit, std::move(w));

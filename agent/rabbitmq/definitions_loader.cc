@@ -44,9 +44,10 @@ std::string Outdated(const std::string& file, const rabbitmq::LoadReport& report
 DefinitionsLoader::DefinitionsLoader(const Config& config, Parts parts)
     : config_(config.rabbitmq), parts_(std::move(parts)) {}
 
-void DefinitionsLoader::Begin() {
-  if (!config_.definitions_file.empty())
-    parts_.node->SetLoading(absl::StrCat("loading the definitions of ", config_.definitions_file));
+// Ready even after a failure: a broker without definitions is better than no broker.
+std::string DefinitionsLoader::Loading() const {
+  if (config_.definitions_file.empty() || report_ || !problem_.empty()) return "";
+  return absl::StrCat("loading the definitions of ", config_.definitions_file);
 }
 
 // Runs on the worker. If `known` is set, the import is done: only recheck the missing objects and the file.
@@ -93,12 +94,9 @@ void DefinitionsLoader::OnNode() {
     problem_.clear();
     outdated_.clear();
     due_ = MonoTime();
-    Begin();
   }
   const MonoTime now = parts_.loop->Now();
-  const bool up = view->running && !view->facts.answered.is_past() &&
-                  view->facts.boot == rabbitmq::BootState::kReady && !view->facts.draining.value_or(false);
-  if (worker_ != nullptr || !up || now < due_) return;
+  if (worker_ != nullptr || !view->booted() || now < due_) return;
   due_ = now + kAgain;
   worker_ = std::make_unique<ThreadWorker>("definitions", 1);
   worker_->Run(
@@ -123,8 +121,6 @@ void DefinitionsLoader::Ended(const Result& result) {
   if (result.report) report_ = result.report;
   outdated_ = result.outdated;
   if (result.loaded) LogLoaded();
-  // Become ready even after a failure: a broker without definitions is better than no broker.
-  parts_.node->SetLoading("");
   parts_.changed();
 }
 

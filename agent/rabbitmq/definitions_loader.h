@@ -28,13 +28,14 @@ class DefinitionsLoader : public Part {
     Loop* loop = nullptr;
     audit::Log* audit = nullptr;  // null: none
     NodeControl* node = nullptr;
-    std::function<void()> changed;  // the status has changed
+    std::function<void()> changed;  // the status or Loading has changed
     // Posts a Kubernetes Event; called on a worker thread. May be empty.
     std::function<void(const std::string& reason, const std::string& note)> event;
   };
   DefinitionsLoader(const Config& config, Parts parts);
 
-  void Begin();
+  // Why the node is not ready yet; "": it may be.
+  std::string Loading() const;
   // Call after each poll of the node; starts any work that is due.
   void OnNode();
   // One warning per rejected definition, and one if the import failed, is unverified, or its file has changed.

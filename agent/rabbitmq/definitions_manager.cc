@@ -28,9 +28,6 @@ namespace {
 
 constexpr size_t kMaxReported = 200;  // sentences that are shown or logged at a time
 constexpr size_t kMaxSecret = 4096;   // bytes of a file with a name or a password
-// How often the newest backup is looked for: one that failed or has vanished is made without a whole
-// interval's delay.
-constexpr Duration kBackupLook = std::chrono::minutes(1);
 constexpr Duration kJobStuck = std::chrono::minutes(5);
 
 absl::StatusOr<std::string> ReadSecret(const std::string& path) {
@@ -79,7 +76,9 @@ struct DefinitionsManager::Result {
 };
 
 DefinitionsManager::DefinitionsManager(const Config& config, Parts parts)
-    : config_(config.rabbitmq), parts_(std::move(parts)) {}
+    : config_(config.rabbitmq),
+      parts_(std::move(parts)),
+      uploader_(config, parts_.ns, parts_.loop, parts_.changed) {}
 
 DefinitionsManager::~DefinitionsManager() = default;
 
@@ -219,23 +218,42 @@ void DefinitionsManager::Begin(BrokerTask task, bool by_schedule, const std::str
   });
 }
 
+// To both places at once, so that neither depends on the other. Answers when both have ended.
+void DefinitionsManager::BackUp(Done done) {
+  if (uploader_.configured() && !config_.backup_dir.empty()) {
+    done = [both = std::move(done),
+            first = std::make_shared<std::optional<rpc::AdminAnswer>>()](const rpc::AdminAnswer& answer) {
+      const std::optional<rpc::AdminAnswer> other = std::exchange(*first, answer);
+      if (!other) return;
+      both({answer.status == other->status ? answer.status : AdminStatus::kFailed,
+            absl::StrCat(other->message, "; ", answer.message)});
+    };
+  }
+  if (uploader_.configured()) uploader_.Upload(done);
+  if (!config_.backup_dir.empty()) Begin(BrokerTask::kBackup, false, "", std::move(done));
+}
+
 void DefinitionsManager::OnNode() {
-  const bool configured = !config_.topology_file.empty() || !config_.backup_dir.empty();
+  const bool configured =
+      !config_.topology_file.empty() || !config_.backup_dir.empty() || uploader_.configured();
   if (ended_ || (!configured && !flags_off_)) return;
   if (!parts_.leads()) return Forget();
-  if (worker_ != nullptr || !parts_.node->View()->health.ready.ok) return;
+  if (!parts_.node->View()->health.ready.ok) return;
+  if (!parts_.awaits_restore()) uploader_.Poll();
+  if (worker_ != nullptr) return;
   const MonoTime now = parts_.loop->Now();
   if (!config_.topology_file.empty() && now >= check_due_) {
     check_due_ = now + config_.topology_interval;
     Begin(config_.topology_apply ? BrokerTask::kApplyTopology : BrokerTask::kTopology, true, "", nullptr);
-  } else if (!config_.backup_dir.empty() && now >= backup_due_) {
-    backup_due_ = now + std::min(config_.backup_interval / 4, kBackupLook);
+  } else if (!config_.backup_dir.empty() && now >= backup_due_ && !parts_.awaits_restore()) {
+    backup_due_ = now + BackupLookInterval(config_);
     Begin(BrokerTask::kBackup, true, "", nullptr);
   }
 }
 
 // Clears all results: the new leader reports its own.
 void DefinitionsManager::Forget() {
+  uploader_.Forget();
   check_due_ = backup_due_ = MonoTime();
   drift_.reset();
   flags_off_.reset();
@@ -255,9 +273,14 @@ void DefinitionsManager::Submit(const rpc::AdminCommand& command, Done done) {
     return refuse("this member's broker is not ready: try again when it is");
   if (topology && config_.topology_file.empty())
     return refuse("nothing is declared: rabbitmq.topology_file is not configured");
-  if (command.task == BrokerTask::kBackup && config_.backup_dir.empty())
-    return refuse("cannot back up: rabbitmq.backup_dir is not configured");
-  if (worker_ == nullptr) return Begin(command.task, false, command.definitions, std::move(done));
+  const bool backup = command.task == BrokerTask::kBackup;
+  if (backup && config_.backup_dir.empty() && !uploader_.configured())
+    return refuse("cannot back up: set backup.url or rabbitmq.backup_dir");
+  if (backup && parts_.awaits_restore())
+    return refuse("cannot back up before restore.cluster is restored; `mainstay status` says why it is not");
+  if (worker_ == nullptr && backup && (uploader_.idle() || !uploader_.configured()))
+    return BackUp(std::move(done));
+  if (worker_ == nullptr && !backup) return Begin(command.task, false, command.definitions, std::move(done));
   // A scheduled job takes only seconds, so wait for it.
   if (parts_.loop->Now() >= command.deadline)
     return refuse("another operation on the definitions is still running; try again");
@@ -319,6 +342,7 @@ void DefinitionsManager::Fill(rpc::BrokerView* view) const {
   if (backup_unix_ms_)
     out.push_back(absl::StrCat("backup: definitions as of ", FormatUtcSeconds(*backup_unix_ms_), " in ",
                                config_.backup_dir));
+  uploader_.AddLines(&out);
   if (flags_off_ && !flags_off_->empty())
     out.push_back(absl::StrCat("feature flags that are off: ", absl::StrJoin(*flags_off_, ", "),
                                "; after an upgrade of all members: `mainstay broker flags --enable`"));
@@ -337,6 +361,7 @@ std::vector<std::string> DefinitionsManager::Risks() const {
   if (!backup_problem_.empty())
     out.push_back(
         absl::StrCat("the definitions cannot be backed up to ", config_.backup_dir, ": ", backup_problem_));
+  uploader_.AddRisks(&out);
   if (worker_ != nullptr && parts_.loop->Now() - job_began_ > kJobStuck)
     out.emplace_back(
         "the definitions are neither compared nor backed up, because a job has not returned for minutes; "
@@ -354,15 +379,16 @@ void DefinitionsManager::WriteMetrics(metrics::Writer& w) const {
   if (leads && !config_.topology_file.empty()) w.Sample(topology_problem_.empty() ? 0 : 1);
   w.Family("mainstay_rabbitmq_definitions_backup_age_seconds", Type::kGauge,
            "Time since the definitions were backed up or found unchanged.");
-  if (leads && backup_unix_ms_)
-    w.Sample(std::max(0.0, static_cast<double>(UnixMillis() - *backup_unix_ms_) / 1000));
+  const std::optional<int64_t> newest = uploader_.configured() ? uploader_.newest_ms() : backup_unix_ms_;
+  if (leads && newest) w.Sample(std::max(0.0, static_cast<double>(UnixMillis() - *newest) / 1000));
   w.Family("mainstay_rabbitmq_feature_flags_off", Type::kGauge, "Stable feature flags that are not enabled.");
   if (leads && flags_off_) w.Sample(static_cast<double>(flags_off_->size()));
 }
 
 bool DefinitionsManager::Stop(Duration patience) {
   ended_ = true;
-  return worker_ == nullptr || worker_->Stop(patience);
+  const bool uploader_stopped = uploader_.Stop(patience);
+  return (worker_ == nullptr || worker_->Stop(patience)) && uploader_stopped;
 }
 
 }  // namespace mainstay::agent

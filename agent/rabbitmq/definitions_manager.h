@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "agent/config/config.h"
+#include "agent/rabbitmq/definitions_uploader.h"
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/runtime/base/loop.h"
 #include "agent/runtime/base/part.h"
@@ -33,10 +34,13 @@ class DefinitionsManager : public Part {
     NodeControl* node = nullptr;
     std::function<bool()> leads;
     std::function<void()> changed;  // the status has changed
+    std::function<bool()> awaits_restore;
+    std::string ns;  // the pod's namespace, or ""
   };
   DefinitionsManager(const Config& config, Parts parts);
   ~DefinitionsManager() override;
 
+  void Configure(const Config& config) override { uploader_.Configure(config.backup); }
   // Call after each poll of the node; starts any work that is due.
   void OnNode();
   void Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done);
@@ -57,11 +61,13 @@ class DefinitionsManager : public Part {
   static Result OfFlags(const Job& job, bool enable);
 
   void Begin(rpc::BrokerTask task, bool by_schedule, const std::string& definitions, Done done);
+  void BackUp(Done done);
   void Ended(const Result& result, const Done& done);
   void Forget();
 
   const RabbitmqConfig config_;
   const Parts parts_;
+  DefinitionsUploader uploader_;
   std::unique_ptr<ThreadWorker> worker_;  // null while idle
   bool ended_ = false;
   MonoTime check_due_, backup_due_;

@@ -1,13 +1,16 @@
 #include "agent/rabbitmq/node/broker_process.h"
 
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/rabbitmq/cluster/disk.h"
 #include "lib/rabbitmq/erlang/cookie.h"
 
 namespace mainstay::agent {
@@ -19,6 +22,17 @@ std::string AccessLogOf(const Config& config) {
   const bool management = std::count(c.plugins.begin(), c.plugins.end(), "rabbitmq_management") > 0;
   const bool own = c.parameters.count("management.http_log_dir") > 0;
   return management && !own && config.database_log.enabled ? rabbitmq::AccessLogPath(c.data_dir) : "";
+}
+
+std::string RestoreNoteOf(const RabbitmqConfig& config) { return config.data_dir + ".restore"; }
+
+absl::Status NoteRestore(const RabbitmqConfig& config, const rabbitmq::StartPlan& plan, bool restores) {
+  const absl::StatusOr<bool> has_data = rabbitmq::cluster::HasBrokerData(config.data_dir);
+  if (has_data.value_or(true)) return restores ? has_data.status() : absl::OkStatus();
+  const std::string note = RestoreNoteOf(config);
+  if (restores && plan.join.empty()) return AtomicWriteFile(note, "");
+  return unlink(note.c_str()) == 0 || errno == ENOENT ? absl::OkStatus()
+                                                      : ErrnoStatus(errno, "removing", note);
 }
 
 namespace {
@@ -69,6 +83,7 @@ BrokerProcess::BrokerProcess(Loop* loop, const Config& config,
                              std::shared_ptr<rabbitmq::SettingsGuard> settings, audit::Log* log)
     : loop_(loop),
       config_(config.rabbitmq),
+      restores_(!config.restore.cluster.empty()),
       conf_(InputOf(config)),
       settings_(std::move(settings)),
       log_(log),
@@ -105,11 +120,13 @@ void BrokerProcess::Run(const char* action, std::string msg, std::function<absl:
 void BrokerProcess::Start(const rabbitmq::StartPlan& plan, Done done) {
   Run(
       "broker.start", absl::StrCat("start ", config_.node),
-      [shim = shim_, config = config_, conf = conf_, settings = settings_, plan]() mutable -> absl::Status {
+      [shim = shim_, config = config_, conf = conf_, settings = settings_, restores = restores_,
+       plan]() mutable -> absl::Status {
         rabbitmq::Settings now = settings->Starting();
         conf.parameters = std::move(now.parameters);
         conf.plugins = std::move(now.plugins);
         MAINSTAY_RETURN_IF_ERROR(WriteFiles(config, conf, plan));
+        MAINSTAY_RETURN_IF_ERROR(NoteRestore(config, plan, restores));
         return shim->Start(shim::StartKind::kStandby, 0, BootClock().Now() + kExecuted).status();
       },
       std::move(done));

@@ -23,6 +23,11 @@ namespace mainstay::agent {
 // is off, or the user configured another directory.
 std::string AccessLogOf(const Config& config);
 
+// The file that says that this member has created a cluster which still awaits its restore.
+std::string RestoreNoteOf(const RabbitmqConfig& config);
+// Before a start without data: writes that file, or removes the one of earlier data.
+absl::Status NoteRestore(const RabbitmqConfig& config, const rabbitmq::StartPlan& plan, bool restores);
+
 class BrokerProcess {
  public:
   using Done = std::function<void(const absl::Status&)>;
@@ -44,6 +49,7 @@ class BrokerProcess {
 
   Loop* const loop_;
   const RabbitmqConfig config_;
+  const bool restores_;  // restore.cluster is set
   const rabbitmq::ConfInput conf_;
   const std::shared_ptr<rabbitmq::SettingsGuard> settings_;
   audit::Log* const log_;

@@ -39,6 +39,12 @@ struct NodeView {
   int failed_starts = 0;                  // consecutive exits before it was ready
   std::optional<MonoTime> running_since;  // since when its state has been `running`
   std::string restart_obstacle;           // why it could not rejoin its cluster after a restart; "": it could
+
+  // Whether it can import definitions, even if clients are still kept away.
+  bool booted() const {
+    return running && !facts.answered.is_past() && facts.boot == rabbitmq::BootState::kReady &&
+           !facts.draining.value_or(false);
+  }
 };
 
 // Controls the local node. View may be called from any thread; all other calls and callbacks run on the loop.
