@@ -122,6 +122,18 @@ void AddBackupVerbs(Grammar* root, CommandLine* p) {
   AddCoordinatorToBackup(restore, p, true);
 }
 
+void AddBrokerStorageVerbs(Grammar* broker, CommandLine* p) {
+  Grammar* list = broker->AddVerb("backups", "list the backups of the definitions in backup.url");
+  AddStorage(list, p);
+  AddOutput(list, p);
+  Grammar* fetch =
+      broker->AddVerb("fetch", "write a backup from backup.url into a file for `broker restore`");
+  AddStorage(fetch, p);
+  AddIdentity(fetch, p);
+  fetch->Add("--time", &p->backup.time, "take the last backup up to this time (default: the newest)");
+  fetch->Add("--to", &p->backup.to, "the file to make; it must not exist").Required();
+}
+
 bool IsBackupVerb(const std::string& verb) {
   for (const char* ours :
        {"backup", "backup drill", "backup dump", "backup fetch", "backup list", "backup verify", "restore"})

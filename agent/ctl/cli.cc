@@ -11,6 +11,7 @@
 #include "agent/config/schema.h"
 #include "agent/ctl/admin_verbs.h"
 #include "agent/ctl/agent_verb.h"
+#include "agent/ctl/broker_backups.h"
 #include "agent/ctl/broker_restore.h"
 #include "agent/ctl/certs_verbs.h"
 #include "agent/ctl/completion.h"
@@ -100,6 +101,8 @@ std::optional<int> RunLocalVerb(const CommandLine& p, const Program& program) {
   if (p.verb == "certs issue") return CertsIssue(p.certs, program);
   if (p.verb == "certs renew") return CertsRenew(p.certs, program);
   if (p.verb == "certs status") return CertsStatus(p.certs, program);
+  if (p.verb == "broker backups") return ListBrokerBackups(p.backup, p.common, program);
+  if (p.verb == "broker fetch") return FetchBrokerBackup(p.backup, p.common, program);
   if (p.verb == "convert") return RunConvert(p.convert, program);
   if (p.verb == "completion") {
     *program.out << CompletionScript(p.shell);

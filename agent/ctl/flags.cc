@@ -73,7 +73,7 @@ void AddAdmin(Grammar* app, CommandLine* p, const rpc::VerbRow& row) {
   };
 }
 
-// `mainstay broker ...`, for RabbitMQ's definitions. All of these verbs go to the maintenance leader.
+// `mainstay broker ...`, for RabbitMQ's definitions. Those that need a broker go to the maintenance leader.
 void AddBroker(Grammar* root, CommandLine* p) {
   using rpc::BrokerTask;
   Grammar* broker = root->AddVerb("broker", "manage RabbitMQ's topology, definitions and feature flags");
@@ -92,6 +92,7 @@ void AddBroker(Grammar* root, CommandLine* p) {
       BrokerTask::kApplyTopology)
       ->Add("--apply", &p->apply, "repair them; undeclared objects are left alone");
   add("backup", "back up the definitions now", BrokerTask::kBackup, BrokerTask::kBackup);
+  AddBrokerStorageVerbs(broker, p);
   add("restore", "restore missing definitions from a backup", BrokerTask::kRestore, BrokerTask::kRestore)
       ->Add("file", &p->restored_file, "a backup, or output of `rabbitmqctl export_definitions`")
       .Required();

@@ -60,6 +60,7 @@ Grammar BuildGrammar(CommandLine* p);
 
 // Parts of it.
 void AddBackupVerbs(Grammar* root, CommandLine* p);  // backup_flags.cc
+void AddBrokerStorageVerbs(Grammar* broker, CommandLine* p);
 void AddOutput(Grammar* app, CommandLine* p);
 void AddTls(Grammar* app, CommandLine* p);
 

@@ -1,0 +1,108 @@
+#include "agent/ctl/broker_backups.h"
+
+#include <sys/stat.h>
+#include <memory>
+#include <ostream>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "agent/ctl/output_format.h"
+#include "agent/ctl/table.h"
+#include "lib/backup/transfer_store.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/rabbitmq/definitions/stored_backups.h"
+
+namespace mainstay::ctl {
+namespace {
+
+struct BrokerArchive {
+  rabbitmq::ArchiveName name;
+  std::unique_ptr<store::ObjectStore> storage;
+};
+
+absl::StatusOr<BrokerArchive> OpenBrokerArchive(BackupFlags flags, bool decrypts, const CommonFlags& common,
+                                                const Program& program) {
+  store::StoreOptions options{flags.url, flags.credentials, flags.ca};
+  const std::string file = FindConfigFile(common, program);
+  if (!file.empty() && (flags.url.empty() || flags.cluster.empty())) {
+    const agent::LoadedConfig loaded = agent::LoadConfig({.file = file, .flags = {}}, program.environment);
+    if (!loaded.ok()) return absl::InvalidArgumentError(loaded.Problems());
+    const agent::Config& c = loaded.config;
+    if (flags.url.empty()) options = {c.backup.url, c.backup.credentials, c.backup.ca};
+    if (flags.cluster.empty()) flags.cluster = c.cluster;
+    if (flags.identity.empty() && decrypts) flags.identity = c.restore.identity;
+  }
+  if (options.url.empty() || flags.cluster.empty())
+    return absl::InvalidArgumentError(
+        "no archive is known; set backup.url in the configuration, or give --url and --cluster");
+  BrokerArchive out;
+  MAINSTAY_ASSIGN_OR_RETURN(out.name, rabbitmq::ParseArchiveName(flags.cluster));
+  MAINSTAY_ASSIGN_OR_RETURN(out.storage, backup::OpenForTransfers(options, flags.identity));
+  return out;
+}
+
+absl::StatusOr<std::string> ListDefinitions(const BackupFlags& flags, const CommonFlags& common,
+                                            const Program& program) {
+  MAINSTAY_ASSIGN_OR_RETURN(const BrokerArchive archive, OpenBrokerArchive(flags, false, common, program));
+  MAINSTAY_ASSIGN_OR_RETURN(const auto all, rabbitmq::ListStored(archive.storage.get(), archive.name));
+  Table table({"ARCHIVE", "TIME", "SIZE", "ENCRYPTED"}, 0, kUnbounded);
+  Json list = Json::array();
+  for (const rabbitmq::StoredBackup& b : all) {
+    const std::string name = b.archive.ToString(), time = FormatUtcMillis(b.unix_ms);
+    table.Add({name, time, Bytes(b.bytes), b.encrypted ? "yes" : "no"});
+    list.push_back({{"archive", name},
+                    {"time", time},
+                    {"bytes", b.bytes},
+                    {"encrypted", b.encrypted},
+                    {"object", b.Object()}});
+  }
+  if (IsMachineReadable(common)) return FormatMachineReadable(DumpJson(Json{{"backups", list}}), common);
+  if (all.empty())
+    return absl::StrCat(archive.storage->Describe(), " has no definitions of ", archive.name.ToString(),
+                        ".\n");
+  return table.ToString(UseColour(program));
+}
+
+absl::StatusOr<std::string> FetchDefinitions(const BackupFlags& flags, const CommonFlags& common,
+                                             const Program& program) {
+  const int64_t time = ParseUtc(flags.time).value_or(0);
+  if (!flags.time.empty() && time <= 0)
+    return absl::InvalidArgumentError(
+        absl::StrCat("--time ", flags.time, " is not a time with a zone; write it as 2026-12-23T14:03:00Z"));
+  struct stat existing {};
+  if (lstat(flags.to.c_str(), &existing) == 0)
+    return absl::InvalidArgumentError(absl::StrCat(flags.to, " exists; give --to the name of a new file"));
+  MAINSTAY_ASSIGN_OR_RETURN(const BrokerArchive archive, OpenBrokerArchive(flags, true, common, program));
+  MAINSTAY_ASSIGN_OR_RETURN(const auto stored,
+                            rabbitmq::ChooseStored(archive.storage.get(), archive.name, time));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, rabbitmq::FetchStored(archive.storage.get(), stored));
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(flags.to, text));
+  return absl::StrCat("Wrote the definitions of ", stored.archive.ToString(), " as of ",
+                      FormatUtcMillis(stored.unix_ms), " to ", flags.to, ".\n");
+}
+
+int PrintOrFail(const absl::StatusOr<std::string>& output, const Program& program) {
+  if (output.ok()) {
+    *program.out << *output;
+    return kExitOk;
+  }
+  const absl::Status& status = output.status();
+  *program.err << "mainstay broker: " << Printable(std::string(status.message())) << "\n";
+  if (absl::IsInvalidArgument(status)) return kExitUsage;
+  if (absl::IsNotFound(status)) return kExitRefused;
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ? kExitUnreachable : kExitFailed;
+}
+
+}  // namespace
+
+int ListBrokerBackups(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  return PrintOrFail(ListDefinitions(flags, common, program), program);
+}
+
+int FetchBrokerBackup(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
+  return PrintOrFail(FetchDefinitions(flags, common, program), program);
+}
+
+}  // namespace mainstay::ctl
