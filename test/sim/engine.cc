@@ -243,9 +243,8 @@ void World::DoReopen(int m) {
       ChangeConfig(m, MakeConfig(e.op));
       return EngineNext(m, 5 * kMs);
     }
-    if (d.running && e.op.restored && plan_.volatile_data != 0)
-      KillDb(m, false);  // its handover left it running
-    if (d.running) return EngineFail(m, "it runs as a standby");
+    if (d.running && !(e.op.restored && plan_.volatile_data != 0))
+      return EngineFail(m, "it runs as a standby");
     if (e.op.restored) PutRestoredData(m);
     if (plan_.volatile_data != 0 && !d.unopened && !e.op.restored)
       return EngineFail(m, "the data died with their process");

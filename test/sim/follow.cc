@@ -30,7 +30,9 @@ void World::PutRestoredData(int m) {
   const Log at{d.log.branch, d.log.end - std::min<uint64_t>(d.log.end - 100, db_.Below(1000))};
   const int32_t number = std::max(d.newest, logs_.Number(d.log)) + 1;
   Trace(m, "DB: restored to %d/%llu", at.branch, static_cast<unsigned long long>(at.end));
-  NewData(m, d.system, {logs_.New(at, number), at.end + 2});
+  const uint32_t system = d.system;
+  if (d.running) KillDb(m, false);  // a handover leaves Redis running
+  NewData(m, system, {logs_.New(at, number), at.end + 2});
   heads_.clear();
   floor_ = nodes_[m].engine.op.epoch;
   if (plan_.volatile_data != 0) nodes_[m].db.term = floor_;

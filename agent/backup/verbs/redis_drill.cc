@@ -112,6 +112,9 @@ absl::StatusOr<engine::redis::Info> RedisDrill::StartServer(const std::string& s
 
 absl::Status RedisDrill::Check(const backup::DrillCheck& check) {
   const MonoTime deadline = BootClock().Now() + kDrillStep;
+  // The restored file may have turned that off (lib/backup/redis/lifetimes.cc).
+  MAINSTAY_RETURN_IF_ERROR(
+      server_.Call({"CONFIG", "SET", "replica-serve-stale-data", "yes"}, deadline).status());
   absl::StatusOr<Reply> reply = server_.Call({"SELECT", check.database}, deadline);
   if (reply.ok()) reply = server_.Call(SplitCommand(check.sql), deadline);
   if (reply.ok() &&

@@ -32,7 +32,6 @@ bool IsAway(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status);
 }
 
-// Up to the last piece that is known to be old: those of a backlog that was recorded late have no time.
 absl::Status ExpireStream(store::ObjectStore* store, const std::string& folder, uint64_t before,
                           int64_t since_ms, bool* empty) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Piece> pieces, ListPieces(store, folder, 0));

@@ -1,5 +1,5 @@
-// Deletes the snapshots and pieces that no second of the retention period needs. Nothing expires unless the
-// cluster's newest state can be restored. Other clusters' archives stay, and so do objects of other names.
+// Deletes the snapshots and pieces that no second of the retention period needs. The cluster's newest whole
+// snapshot stays, with all of the stream after it. Other clusters' archives stay, and so do objects of other names.
 //
 // Errors: those of the storage. If it refuses a deletion, the others still happen.
 #ifndef MAINSTAY_LIB_BACKUP_REDIS_RETENTION_H_

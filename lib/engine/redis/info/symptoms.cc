@@ -92,7 +92,8 @@ std::string Symptoms::Resyncs(const Info& info, size_t others, MonoTime now) {
   if (r.role != Role::kPrimary || (resyncs_in_a_row_ > 0 && now - resyncing_at_ > kResyncsOver))
     resyncs_in_a_row_ = 0;
   if (begun > 0 || running) resyncing_at_ = now;
-  resyncs_in_a_row_ += begun;
+  // While all replicas are in step, it was the snapshot of a backup.
+  if (running || r.replicas.size() < others) resyncs_in_a_row_ += begun;
   // After a failover each of the others may need one.
   if (resyncs_in_a_row_ < static_cast<int64_t>(others) + 3) return "";
   return absl::StrCat(
