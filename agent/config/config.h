@@ -196,7 +196,7 @@ struct RabbitmqConfig {
   uint32_t backup_keep = 0;
 };
 
-// PostgreSQL only.
+// Not every engine uses each of these.
 struct BackupConfig {
   std::string url;  // "" : none
   std::string credentials;
