@@ -14,11 +14,12 @@ from harness import PG_BIN
 
 
 def version(engine: str) -> str:
-    with open(os.path.join(ROOT, "helm", engine, "templates", "_helpers.tpl"), encoding="utf-8") as f:
-        found = re.search(r'"container" .*"default" (?:\(ternary "[\d.]+" )?"([\d.]+)', f.read())
+    chart = "redis" if engine == "valkey" else engine
+    with open(os.path.join(ROOT, "helm", chart, "templates", "_helpers.tpl"), encoding="utf-8") as f:
+        found = re.search(r'"container" .*"default" (?:\(ternary "([\d.]+)" )?"([\d.]+)', f.read())
     if not found:
-        sys.exit(f"helm/{engine}/templates/_helpers.tpl names no default version")
-    return found[1]
+        sys.exit(f"helm/{chart}/templates/_helpers.tpl names no default version")
+    return found[1 if engine == "valkey" else 2]
 
 
 def postgresql() -> str:

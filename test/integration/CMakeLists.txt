@@ -23,6 +23,8 @@ mainstay_script_test(NAME integration_tour_redis COMMAND test_demo_redis.py -v D
 mainstay_script_test(NAME integration_tour_rabbitmq COMMAND test_demo_rabbitmq.py -v DemoRabbitmq.test_tour LABELS servers TIMEOUT 900)
 # What `status --check=all` finds in a PostgreSQL cluster, and a restore in place.
 mainstay_cluster_test(green 600 servers)
+# Redis: a restore to a time, across a failover, and in place.
+mainstay_cluster_test(redis_backup 280 servers)
 # Parts beside a real Redis, without an agent: metrics and Debian's redis_exporter; the Sentinel port and real clients.
 mainstay_cluster_test(redis_metrics 240 servers)
 mainstay_cluster_test(sentinel 290 servers)
@@ -119,6 +121,11 @@ mainstay_cluster_test(redis_observability 400 long)
 mainstay_cluster_test(redis_busy_server 600 long)
 mainstay_cluster_test(redis_limits 600 long)
 mainstay_cluster_test(redis_by_hand 400 long)
+mainstay_cluster_test(redis_backup_contents 600 long)
+mainstay_cluster_test(redis_backup_faults 600 long)
+mainstay_cluster_test(redis_backup_fields 600 long)
+mainstay_cluster_test(redis_backup_in_place 600 long)
+mainstay_cluster_test(redis_backup_verbs 600 long)
 # To another version, or from Redis to Valkey, one member after the other: ./dev test --versions
 mainstay_cluster_test(redis_upgrade 600 long)
 mainstay_cluster_test(rabbit_upgrade 1500 long)

@@ -6,7 +6,10 @@ import subprocess
 import sys
 import unittest
 
+import torture_backup_redis
+from harness import Failure
 from procs import now_ns
+from redis_history import History, State
 from redis_load import Ack
 from torture import WORLDS
 from torture_backup_life import Living
@@ -75,6 +78,30 @@ class Lives(unittest.TestCase):
         self.assertEqual(model.differences(11, {"row1"}), [])
         self.assertIsNone(model.era_at(13))
         self.assertEqual(model.differences(15, {"row1", "row3"}), ["1 not of that time: ['row3']"])
+
+
+class RedisBackups(unittest.TestCase):
+    def test_lives_repeat_and_have_every_step(self):
+        lives = [torture_backup_redis.draw_life(1, number) for number in range(100)]
+        self.assertEqual(lives[7], torture_backup_redis.draw_life(1, 7))
+        self.assertEqual({name for life in lives for name, _ in life.steps if hasattr(torture_backup_redis.Living, name)}, set(torture_backup_redis.STEPS))
+
+    def test_the_history_knows_each_second(self):
+        """A failover loses d, and a restore brings r."""
+        history = History()
+        history.states = [State(frozenset(name), at, at + 0.1) for name, at in (("a", 0), ("b", 10), ("c", 20), ("d", 30))]
+        history.faults.append([19, 41])
+        history.found(frozenset("c"), 39, 40)
+        history.states += [State(frozenset("e"), 50, 50.1), State(frozenset("r"), 60, 62, replaces=True)]
+
+        def passes(when, name, warned):
+            try:
+                return history.judge(when, frozenset(name), warned) >= 0
+            except Failure:
+                return False
+        for when, warned, right in ((9.9, False, "a"), (10.5, False, "ab"), (15, True, "b"), (25, False, "c"), (25, True, "bc"), (35, False, "cd"),
+                                    (40.1, False, "c"), (40.1, True, "bc"), (55, True, "e"), (61, False, "er"), (62.1, False, "r")):
+            self.assertEqual("".join(name for name in "abcderx" if passes(when, name, warned)), right, (when, warned))
 
 
 class Held(unittest.TestCase):

@@ -1,4 +1,4 @@
-"""./dev torture --backup: lives of PostgreSQL clusters that archive, each ended by restores that are compared with a model.
+"""./dev torture --backup: lives of clusters that archive, each ended by restores that are compared with a model.
 
 A life is drawn from the seed: numbered writes, tables that come and go, full and incremental backups, switchovers, failovers with and without
 loss, restores in place, changed keys, retention, a storage that is slow, full or away, objects that vanish. Then `status` must have no warning
@@ -7,6 +7,10 @@ and the newest state into a directory, and one of them as a new cluster, which m
 A life ends at its first violation; the run keeps its logs, prints the command that repeats it, and goes on with the others.
 
 MAINSTAY_PG_BIN names another PostgreSQL's programs than Debian's; incremental backups need 17 or later.
+
+With --engine redis or valkey, a client makes random writes of all types and notes the primary's digest after each. Every restored second must have
+the digest of that time. No failover may leave a gap, `backup list` must have all that `status` has claimed, and times outside of its ranges must be
+refused. The server is the chart's default one, unless MAINSTAY_REDIS_BIN names another's programs.
 """
 import argparse
 import collections
@@ -22,9 +26,11 @@ import traceback
 
 import procs
 import psycopg2
+import torture_backup_redis
 import torture_report
 from base import save_logs
 from harness import PG_BIN, Failure
+from redis_archive import ENGINE, server_name
 from torture_backup_life import Living
 from torture_backup_plan import draw_life
 from workload import Late
@@ -32,10 +38,11 @@ from workload import Late
 
 def parse(argv):
     p = argparse.ArgumentParser(prog="./dev torture --backup", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    p.add_argument("--engine", choices=("postgresql", "redis", "valkey"), default="postgresql")
     p.add_argument("--lives", type=int, default=10)
     p.add_argument("--seed", type=int, default=int(time.time()))
     p.add_argument("--first", type=int, default=1, metavar="N", help="begin with life N of the seed")
-    p.add_argument("--jobs", type=int, default=1, metavar="N", help="so many lives at a time; at most two for each core")
+    p.add_argument("--jobs", type=int, default=1, metavar="N", help="so many lives at a time; at most two for each core, with Redis three")
     p.add_argument("--without", default=(), type=lambda text: tuple(text.split(",")), metavar="STEP,...", help="leave these out")
     p.add_argument("--released", metavar="DIR", help="build/release of a released version: every fourth life begins with it and is upgraded")
     p.add_argument("--schedule", action="store_true", help="print the lives and do nothing")
@@ -43,18 +50,26 @@ def parse(argv):
     p.add_argument("--logs", default="build/torture-logs", metavar="DIR", help="where the logs of a failure go")
     p.add_argument("--write-docs", action="store_true", help="put the counts into docs/RELIABILITY.md when all went well")
     p.add_argument("--build", metavar="DIR", help=argparse.SUPPRESS)
-    return p.parse_args(argv)
+    o = p.parse_args(argv)
+    if o.engine != "postgresql":
+        if o.released:
+            p.error("--released is for PostgreSQL")
+        if o.engine == "valkey" and ENGINE != "valkey" and not o.schedule:
+            p.error("MAINSTAY_REDIS_BIN must name a folder with valkey-server")
+        o.engine = ENGINE
+    return o
 
 
 def command(o, first, lives):
-    return shlex.join(map(str, ["./dev", "torture", "--backup", "--seed", o.seed, *(["--first", first] if first > 1 else []), "--lives", lives,
+    engine = [] if o.engine == "postgresql" else ["--engine", o.engine]
+    return shlex.join(map(str, ["./dev", "torture", "--backup", *engine, "--seed", o.seed, *(["--first", first] if first > 1 else []), "--lives", lives,
                                 *(["--without", ",".join(o.without)] if o.without else []), *(["--released", "DIR"] if o.released else [])]))
 
 
 def live(o, say, life):
     """What it counted; None after a violation."""
     say(f"life {life}")
-    living = Living(life, o, lambda text: say(f"life {life.number}: {text}"))
+    living = (Living if o.engine == "postgresql" else torture_backup_redis.Living)(life, o, lambda text: say(f"life {life.number}: {text}"))
     try:
         living.begin()
         for step in life.steps:
@@ -62,8 +77,8 @@ def live(o, say, life):
         living.judge(random.Random(f"judge/{o.seed}/{life.number}"))
         say(f"life {life.number}: right, with {living.restores} restores")
         return {"lives": 1, "upgraded": int(living.released), "steps": len(life.steps), "restores": living.restores}
-    except (Failure, subprocess.TimeoutExpired, psycopg2.Error, Late) as failure:
-        folder = os.path.abspath(os.path.join(o.logs, f"backup-{o.seed}-{life.number}"))
+    except (Failure, subprocess.TimeoutExpired, psycopg2.Error, Late, OSError, EOFError) as failure:
+        folder = os.path.abspath(os.path.join(o.logs, f"backup-{o.engine}-{o.seed}-{life.number}"))
         save_logs(living.c, folder)
         with open(os.path.join(folder, "failure.txt"), "w", encoding="utf-8") as f:
             f.write("\n".join([str(life), traceback.format_exc(), getattr(failure, "cluster", ""), "objects:", *sorted(living.c.storage.storage.objects), ""]))
@@ -79,14 +94,30 @@ def end_with_the_pool():
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
 
 
+def copy_of_build(build):
+    """All lives of a run get the same programs, whatever is built meanwhile."""
+    scratch = procs.Scratch()
+    agent = procs.copy_binaries(procs.find_build(build), os.path.join(scratch.path, "agent"))
+    os.symlink(".", os.path.join(agent, "shim"))
+    return scratch.path
+
+
+def server_version(engine):
+    if engine != "postgresql":
+        return server_name()
+    return subprocess.run([os.path.join(PG_BIN, "postgres"), "--version"], capture_output=True, text=True, timeout=30, check=True).stdout.split()[2]
+
+
 def main(argv, say):
     o = parse(argv)
-    lives = [draw_life(o.seed, number, o.without, bool(o.released)) for number in range(o.first, o.first + o.lives)]
+    draw = functools.partial(draw_life, upgrades=bool(o.released)) if o.engine == "postgresql" else torture_backup_redis.draw_life
+    lives = [draw(o.seed, number, o.without) for number in range(o.first, o.first + o.lives)]
     if o.schedule:
         print(*lives, sep="\n")
         return 0
-    version = subprocess.run([os.path.join(PG_BIN, "postgres"), "--version"], capture_output=True, text=True, timeout=30, check=True).stdout.split()[2]
-    say(f"backups of PostgreSQL {version}, seed {o.seed}, {o.lives} lives")
+    version = server_version(o.engine)
+    say(f"backups of {'PostgreSQL ' if o.engine == 'postgresql' else ''}{version}, seed {o.seed}, {o.lives} lives")
+    o.build = copy_of_build(o.build)
     counts, violations = collections.Counter(), 0
     # A process for each life: its storage and its client are threads. However it ends, its janitor removes the cluster.
     procs.unwind_on_signals()

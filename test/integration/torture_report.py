@@ -22,7 +22,7 @@ def table(entries):
                     f"{e['median_s']:.2f} / {e['worst_s']:.1f} s |")
     text += ["", f"Measured {'; '.join(sorted({e['measured'] for e in faults}))}."]
     if backups := [e for e in ordered if "lives" in e]:
-        text += ["", "| command | PostgreSQL | lives | begun by `09a8e5b7` | steps | restores, all right |", "|---|---|---|---|---|---|"]
+        text += ["", "| command | version | lives | begun by `09a8e5b7` | steps | restores, all right |", "|---|---|---|---|---|---|"]
         text += [f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {e['upgraded']:,} | {e['steps']:,} | {e['restores']:,} |" for e in backups]
     return "\n".join([*text, END])
 

@@ -84,6 +84,7 @@ standard tests have one version, and that is enough there."""
         self.package, self.versions, self.tell, self.clusters, self.parts, self.turn, self.debian = package, versions, tell, clusters, parts, turn, debian
 
 
+REDIS_BACKUPS = ("redis_backup", "redis_backup_contents", "redis_backup_fields")
 # Versions that are supported, whether or not anybody has them ready-made: those that cannot be had are named as such.
 SERVERS = {
     "postgresql": Server("postgresql", ("13", "14", "15", "16", "17", "18"), postgresql,
@@ -91,10 +92,10 @@ SERVERS = {
                          ("engine_postgres", "metrics", "backup", "local_backup", "incremental", "drill"),
                          ("faults", "Faults.test_kill_postmaster", "Faults.test_kill_all"), "15"),
     "redis": Server("redis-server", ("6.2", "7.0", "7.2", "7.4", "8.6", "8.8"), redis,
-                    ("redis", "redis_wipe", "redis_losses", "redis_modules", "redis_upgrade", "dashboards_redis", "alerts_redis"),
+                    ("redis", "redis_wipe", "redis_losses", "redis_modules", "redis_upgrade", *REDIS_BACKUPS, "dashboards_redis", "alerts_redis"),
                     ("engine_redis", "redis_metrics", "sentinel"), ("redis", "Redis.test_kill_server", "Redis.test_node_death"), "7.0"),
-    "valkey": Server("valkey-server", ("7.2", "8.0", "8.1", "9.0", "9.1"), valkey, ("valkey", "redis_upgrade"), ("engine_redis", "redis_metrics", "sentinel"),
-                     ("valkey", "Valkey.test_kill_server", "Valkey.test_switchovers")),
+    "valkey": Server("valkey-server", ("7.2", "8.0", "8.1", "9.0", "9.1"), valkey, ("valkey", "redis_upgrade", *REDIS_BACKUPS),
+                     ("engine_redis", "redis_metrics", "sentinel"), ("valkey", "Valkey.test_kill_server", "Valkey.test_switchovers")),
     "rabbitmq": Server("rabbitmq-server", ("3.10", "3.12", "3.13", "4.0", "4.1", "4.2", "4.3"), rabbitmq,
                        ("rabbit_agents", "rabbit_khepri", "rabbit_upgrade", "alerts_rabbitmq"),
                        ("rabbit_control", "rabbit_probe", "rabbit_definitions", "rabbit_agent", "dashboards_rabbitmq"),

@@ -1,0 +1,185 @@
+"""The lives of `./dev torture --backup --engine redis`: drawn from the seed alone, and judged by what a client saw (redis_history.py)."""
+import math
+import random
+import time
+from dataclasses import dataclass
+
+from archive_case import PUBLIC
+from harness import Failure
+from redis_archive import PERSISTENCE, RecordingCluster, to_text
+from redis_history import LATE, Writer
+
+# What happens to a cluster: weight.
+STEPS = {"backup": 3, "switchover": 4, "failover": 3, "kill_server": 2, "failover_with_loss": 2, "restart_agent": 2, "kill_replica": 2,
+         "restore_in_place": 4, "restart_all": 1, "storage_slow": 1, "storage_away": 1, "vanish": 2}
+# After these a new range may begin. No other step may leave a gap.
+BREAKS = ("restore_in_place", "restart_all", "vanish")
+
+
+@dataclass(frozen=True)
+class Life:
+    number: int
+    encrypted: bool
+    persistence: str
+    steps: tuple  # (name, a number from which the step draws its details)
+
+    def __str__(self):
+        return f"{self.number}: {'encrypted' if self.encrypted else 'plain'}, persistence {self.persistence}; " + ", ".join(name for name, _ in self.steps)
+
+
+def draw_life(seed, number, without=()):
+    rng = random.Random(f"redis backup/{seed}/{number}")
+    kept = {name: weight for name, weight in STEPS.items() if name not in without}
+    names = rng.choices(list(kept), list(kept.values()), k=rng.randint(2, 4))
+    return Life(number, rng.random() < 0.4, rng.choice(list(PERSISTENCE)), tuple((name, rng.randrange(1 << 30)) for name in names))
+
+
+def seconds_in(rng, first, last, count):
+    seconds = range(math.ceil(first), int(last) + 1)
+    return rng.sample(seconds, min(count, len(seconds)))
+
+
+class Living:
+    """Each name of STEPS is a method, which takes a random.Random."""
+    released = False
+
+    def __init__(self, life, o, say):
+        self.life, self.o, self.say = life, o, say
+        self.c = RecordingCluster(storage="s3", build=o.build, parameters=PERSISTENCE[life.persistence],
+                                  overrides={"backup/recipients": [PUBLIC] if life.encrypted else None})
+        self.c.bound = o.heal
+        self.key = ("--identity", self.c.identity())
+        self.writer, self.history, self.restores = None, None, 0
+        self.unbroken = 0.0  # since when there must be no gap
+        self.promised = []  # the ranges that `status` has named
+
+    def begin(self):
+        self.c.start().ready()
+        self.writer = Writer(self.c, f"{self.o.seed}/{self.life.number}", pause=0.04)
+        self.history = self.writer.history
+        self.unbroken = self.settle()[0]
+
+    def close(self):
+        if self.writer:
+            self.writer.ended.set()
+        self.c.close()
+
+    def settle(self):
+        """The range that `status` names, once it reaches the present."""
+        first, last = self.c.claimed(time.time())
+        if self.unbroken and first > self.unbroken:
+            raise Failure(f"a gap: the range began at {to_text(self.unbroken)}, and now status says {self.c.archive_status()}")
+        self.promised.append((first, last))
+        return first, last
+
+    def play(self, name, number):
+        self.say(name)
+        if name in BREAKS:
+            self.settle()
+            self.unbroken = 0.0
+        getattr(self, name)(random.Random(number))
+        self.c.ready()
+        self.writer.writes(10, self.o.heal)
+        self.unbroken = self.unbroken or self.settle()[0]
+
+    # ---- judgement ----
+    def judge(self, rng):
+        c, claim = self.c, self.settle()
+        c.wait("status has no problem with the archive", lambda: not any(map(c.archive_status().get, ("problem", "backup_problem"))), self.o.heal)
+        c.kill_everything()  # the archive stands still from here on, and must suffice
+        self.writer.stop()
+        ranges = c.ranges()
+        for first, last in self.promised:
+            if not any(a <= first and last <= b for a, b in ranges):
+                raise Failure(f"status has named {to_text(first)} to {to_text(last)}, but `backup list` says {c.listed()}")
+        for when in sorted({*claim, *(when for span in ranges for when in (*span, *seconds_in(rng, *span, 5)))}):
+            c.compare(self.history, when, *self.key)
+            self.restores += 1
+        for when in (when for first, last in ranges for when in (first - 1, last + 1)):
+            if not any(a <= when <= b for a, b in c.ranges()) and c.try_restore(when, *self.key).returncode == 0:
+                raise Failure(f"{to_text(when)} is in no range, but a restore accepts it; `backup list` says {c.listed()}")
+        newest = c.digest_at(None, *self.key)
+        self.history.judge(time.time(), newest, owed=claim[1] - LATE)
+        self.restores += 1
+        if rng.random() < 0.3:
+            self.restore_new_cluster(newest)
+
+    def restore_new_cluster(self, newest):
+        with RecordingCluster(2, name="next", build=self.o.build, parameters=self.c.parameters, overrides=self.c.as_source(identity=self.key[1])) as fresh:
+            if fresh.start().common_digest() != newest or fresh.digest_at(fresh.moment()) != newest:
+                raise Failure("a new cluster, or its own archive, does not have the newest state\n" + fresh.describe())
+        self.restores += 2
+
+    # ---- steps ----
+    def backup(self, rng):
+        rng.choice(self.c.members).archive("backup")
+
+    def switchover(self, _rng):
+        with self.history.fault():
+            self.c.switch_over()
+
+    def failover(self, _rng):
+        with self.history.fault():
+            self.c.fail_over()
+
+    def kill_server(self, _rng):
+        with self.history.fault():
+            old = self.c.ready()
+            old.kill_server()
+            self.c.wait_primary(self.o.heal, other_than=old)
+            self.c.ready()
+
+    def failover_with_loss(self, rng):
+        """What is lost may be in the archive by then, and in a snapshot."""
+        with self.history.fault(), self.c.doomed_primary() as old:
+            self.writer.writes(10, self.o.heal)
+            if rng.random() < 0.6:
+                self.c.claimed(time.time())
+                if rng.random() < 0.5:
+                    old.archive("backup")
+
+    def restart_agent(self, _rng):
+        with self.history.fault():
+            self.c.restart_agent()
+
+    def kill_replica(self, _rng):
+        replica = max(self.c.others(self.c.ready()), key=lambda m: m.is_recorded())
+        replica.kill_all()
+        self.writer.writes(10, self.o.heal)
+        replica.start()
+
+    def restore_in_place(self, rng):
+        span = rng.choice(self.c.ranges())
+        [when] = seconds_in(rng, *span, 1) or span[1:]
+        with self.writer.replacing():
+            out = self.c.restore_in_place(when, *self.key)
+            self.history.judge(when, self.c.common_digest(), "WARNING" in out.stdout + out.stderr)
+        self.restores += 1
+
+    def restart_all(self, _rng):
+        with self.writer.replacing():
+            primary = self.c.ready()
+            for m in (*self.c.others(primary), primary):
+                m.stop()
+            self.c.start().ready()
+
+    def with_storage(self, rng, trouble):
+        with trouble:
+            self.writer.writes(25, self.o.heal)
+            rng.choice((self.switchover, self.failover, self.restart_agent, self.kill_replica))(rng)
+
+    def storage_slow(self, rng):
+        self.with_storage(rng, self.c.storage_that(lambda _verb, _path: time.sleep(0.3)))
+
+    def storage_away(self, rng):
+        self.with_storage(rng, self.c.storage_away())
+
+    def vanish(self, rng):
+        """An agent looks at the storage every few minutes, and when it starts."""
+        storage, kind = self.c.storage.storage, rng.choice(("/done.json", "/dump-", "/stream/", "/stream/", "/archive.json"))
+        with storage.lock:
+            name = rng.choice(sorted(name for name in storage.objects if kind in name))
+            del storage.objects[name]
+        self.say(f"gone: {name}")
+        self.promised.clear()
+        self.restart_agent(rng)
