@@ -85,7 +85,12 @@ void BackupParts::Reconfigure() {
 
 std::vector<ArchiveEvent> BackupParts::Observe(int64_t unix_ms, bool writable, BackupReport* report) {
   BackupReport now;
-  if (started_) now.archive = MakeArchiveView(*config_, archive_->status(), schedule_->status());
+  if (started_) {
+    backup::ArchiveStatus archive = archive_->status();
+    // The archiver learns of a new term only from the status that is being made here.
+    if (writable && archive.started_ms == 0 && config_->engine->has_stream) archive.started_ms = unix_ms;
+    now.archive = MakeArchiveView(*config_, archive, schedule_->status());
+  }
   now.dumps = dumps_->view();
   now.jobs = jobs_.Jobs();
   if (now.archive != nullptr) {

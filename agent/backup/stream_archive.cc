@@ -253,9 +253,7 @@ backup::ArchiveStatus StreamArchive::status() const {
   const PrimaryState primary = marking_->marker.state();
   const StreamUpload::Stored stored = upload_->stored();
   backup::ArchiveStatus out{
-      .started_ms = primary.origin.id.empty() ? UnixMillis() : primary.origin.created_ms,
-      .problem = stored.problem,
-      .failing_ms = stored.failing_ms};
+      .started_ms = primary.origin.created_ms, .problem = stored.problem, .failing_ms = stored.failing_ms};
   if (stored.archive == primary.origin.id && stored.described) {
     out.active = true;
     out.archive = stored.archive;
