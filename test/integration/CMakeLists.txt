@@ -39,6 +39,7 @@ if(NOT MAINSTAY_QUICK)
 endif()
 # What was declared, rotations, backups, feature flags: the same, and a second node that a backup makes.
 mainstay_cluster_test(rabbit_definitions 600 servers)
+mainstay_cluster_test(rabbit_backup 900 long)
 # Bootstrap, repairs, restarts of three real nodes without a person (test/integration/rabbit/maintainer_tool.cc).
 mainstay_cluster_test(rabbit_maintenance 1500 long)
 # The same by three agents with their shims.
