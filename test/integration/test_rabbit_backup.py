@@ -16,9 +16,6 @@ from rabbit_agents import RabbitAgents
 from rabbit_beside import AGENT, Beside
 from rabbit_servers import LOOPBACK, wait, wait_well
 
-PUBLIC = "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj"
-PRIVATE = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX"
-
 
 def connect(pod):
     return pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, pod.node.port))
@@ -41,7 +38,7 @@ class Backup(unittest.TestCase):
         self.addCleanup(self.old.close)
         self.storage = os.path.join(self.old.home, "storage")
         self.url = "file://" + self.storage
-        self.key = self.old.write("key", PRIVATE, 0o600)
+        self.key = self.old.write("key", subprocess.check_output(["age-keygen"], text=True, stderr=subprocess.DEVNULL), 0o600)
 
     def ask(self, pod, *words, code=0):
         status, said = self.new.mainstay(pod, *words)
@@ -94,7 +91,7 @@ class Backup(unittest.TestCase):
         old = self.old
         os.mkdir(self.storage)
         old.own(self.storage)
-        self.reload(url=self.url, recipients=[PUBLIC])
+        self.reload(url=self.url, recipients=[subprocess.check_output(["age-keygen", "-y", self.key], text=True).strip()])
         wait_shown([old], ", encrypted")
         old.wait_green()
         first = os.path.join(self.storage, self.listed()[0]["object"])
