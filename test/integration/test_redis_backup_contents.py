@@ -71,7 +71,7 @@ class Contents(RecordingCase):
 
     def test_the_largest_value(self):
         """`./dev bench --backup --engine redis` judges the whole memory, of the optimised agent."""
-        c = self.recording(1, profile="default", parameters=ROOMY)
+        c = self.recording(2, profile="default", parameters=ROOMY)
         primary, since = c.primary(), c.moment()
         before = procs.peak_kib(primary.agent.pid)
         sums = primary.set_largest("large")

@@ -38,22 +38,23 @@ absl::Status CheckCanShift(const RestorePlan& plan) {
       "lifetimes can be shifted only in backups of Redis 7 or later; restore with the expiry `keep`");
 }
 
+// A restore does without the storage's checksum: each frame of zstd has one, and the lengths are compared.
 absl::Status Restore::ReadSnapshot(const Sink& sink) {
   const std::string folder = plan_.root + plan_.snapshot.Folder();
   uint64_t bytes = 0;
-  const absl::Status read =
-      ReadParts(store_, folder, SnapshotPartName, plan_.snapshot.stream,
-                {.on_read = [this](uint64_t n) { Count(n); }}, [&](absl::string_view piece) {
-                  bytes += piece.size();
-                  return sink ? sink(piece) : absl::OkStatus();
-                });
+  const absl::Status read = ReadParts(store_, folder, SnapshotPartName, plan_.snapshot.stream,
+                                      {.checksum = !sink, .on_read = [this](uint64_t n) { Count(n); }},
+                                      [&](absl::string_view piece) {
+                                        bytes += piece.size();
+                                        return sink ? sink(piece) : absl::OkStatus();
+                                      });
   return CheckRead(read, folder, bytes, plan_.snapshot.stream.bytes);
 }
 
 absl::StatusOr<StreamCut> Restore::ReadStream(const Sink& sink) {
   StreamScanner scanner(plan_.target_ms, DelaysFields(plan_));
   ObjectReader reader(store_, plan_.steps.size(), [this](size_t i) { return plan_.steps[i].object; },
-                      {.on_read = [this](uint64_t n) { Count(n); }});
+                      {.checksum = !sink, .on_read = [this](uint64_t n) { Count(n); }});
   for (const RestorePlan::Step& step : plan_.steps) {
     uint64_t at = step.piece.from;
     const Sink use = [&](absl::string_view bytes) -> absl::Status {

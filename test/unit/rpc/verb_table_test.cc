@@ -103,6 +103,7 @@ void CheckAgentRequest(AdminVerb verb) {
   all.definitions = "{}";
   all.time_ms = 1798000000123;
   all.backup = "a-backup";
+  all.shift_expiry = true;
   all.job = "a-job";
   all.order = {"an-archive", true, 7};
   const auto sent = ToAgentRequest<Request>(all, {});
@@ -121,6 +122,7 @@ void CheckCoordinatorRequest(AdminVerb verb) {
   all.at_unix_ms = 1798000000123;
   all.restore_ms = 1797000000456;
   all.backup = "a-backup";
+  all.shift_expiry = true;
   const auto sent = ToCoordinatorRequest<Request>({}, all);
   ExpectComplete(sent, ToCoordinatorRequest<Request>({}, FromCoordinatorRequest(verb, sent)));
 }

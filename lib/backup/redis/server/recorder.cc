@@ -13,8 +13,10 @@ namespace mainstay::backup::redis {
 namespace {
 
 constexpr Duration kConnectTimeout = std::chrono::seconds(1);
-constexpr Duration kChooseInterval = std::chrono::seconds(2);  // while it reads from the primary
+constexpr Duration kChooseInterval =
+    std::chrono::seconds(2);  // while it reads from the primary, or its source stalls
 constexpr Duration kStalled = std::chrono::seconds(2);
+constexpr Duration kSilent = std::chrono::seconds(30);
 constexpr Duration kBatch = std::chrono::milliseconds(5);  // instead of waking for each write
 constexpr size_t kSmallRead = 64 << 10;
 constexpr size_t kMaxAwaited = 600;
@@ -42,11 +44,12 @@ absl::StatusOr<Recorder::Candidate> Recorder::Ask(const Source& source, uint64_t
   return Candidate{source, std::move(link), from};
 }
 
-// Takes the server that leaves the smallest hole. A link to the primary gives way only to one that leaves none.
+// Takes the server that leaves the smallest hole. An open link gives way only to one that leaves none.
 absl::Status Recorder::Connect(const PrimaryState& primary, const Options& options) {
   const uint64_t wanted = begun_ ? piece_.to : SafeStart(primary.replication);
   std::vector<Source> sources = options.replicas;
-  if (options.own && link_ == nullptr) sources.push_back(*options.own);
+  if (options.own) sources.push_back(*options.own);
+  if (link_ != nullptr) std::erase(sources, source_);
   std::stable_partition(sources.begin(), sources.end(), [this](const Source& s) { return s != failed_; });
   absl::StatusOr<Candidate> best = absl::UnavailableError(
       "no replica is there to record from, and the primary would count the recorder for redis.min_replicas");
@@ -68,6 +71,8 @@ absl::Status Recorder::Connect(const PrimaryState& primary, const Options& optio
   }
   if (!open_) piece_.from = piece_.to = best->from;
   link_ = std::move(best->link);
+  heard_at_ = chosen_at_;
+  stalled_ = false;
   return absl::OkStatus();
 }
 
@@ -101,7 +106,7 @@ absl::Status Recorder::Seal(const Options& options) {
   return absl::OkStatus();
 }
 
-// Unavailable also if the source has sent all that it has, and that is too old.
+// A source that stalls may only be busy with a large value, which no backlog holds. So the link stays a while.
 absl::Status Recorder::Receive(const Options& options) {
   const MonoTime until = BootClock().Now() + std::chrono::milliseconds(kMarkIntervalMs);
   bool drained = false;
@@ -115,13 +120,14 @@ absl::Status Recorder::Receive(const Options& options) {
       MAINSTAY_RETURN_IF_ERROR(OpenPiece(options));
       MAINSTAY_RETURN_IF_ERROR(DropPieceUnless(spool_->Append(*bytes)));
       piece_.to += bytes->size();
+      heard_at_ = until;
       if (bytes->size() < kSmallRead) std::this_thread::sleep_for(kBatch);
     }
     for (; !awaited_.empty() && awaited_.front().marked <= piece_.to; awaited_.pop_front())
       piece_.complete_ms = awaited_.front().complete_ms;
   } while (BootClock().Now() < until);
-  if (!drained || awaited_.empty() || until < std::max(awaited_.front().since, chosen_at_) + kStalled)
-    return absl::OkStatus();
+  stalled_ = drained && !awaited_.empty() && until >= awaited_.front().since + kStalled;
+  if (!stalled_ || until < std::max(heard_at_, awaited_.front().since) + kSilent) return absl::OkStatus();
   return absl::UnavailableError(absl::StrCat("the server at ", source_.host, " is behind the primary"));
 }
 
@@ -130,7 +136,7 @@ absl::Status Recorder::Record(const PrimaryState& primary, const Options& option
   const bool on_primary = source_.port == 0;
   if (on_primary && !options.own) link_.reset();
   if (link_ == nullptr && !open_) MAINSTAY_RETURN_IF_ERROR(spool_->CheckRoom(options.spool_cap, reserve_));
-  if (link_ == nullptr || (on_primary && !options.replicas.empty() && now >= chosen_at_ + kChooseInterval))
+  if (link_ == nullptr || ((on_primary || stalled_) && now >= chosen_at_ + kChooseInterval))
     MAINSTAY_RETURN_IF_ERROR(Connect(primary, options));
   if (now >= acknowledged_at_ + std::chrono::seconds(1)) {
     acknowledged_at_ = now;

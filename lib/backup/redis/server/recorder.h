@@ -73,12 +73,13 @@ class Recorder {
 
   std::unique_ptr<ReplicaLink> link_;
   Source source_, failed_;
-  MonoTime chosen_at_, acknowledged_at_, sealed_at_;
+  MonoTime chosen_at_, heard_at_, acknowledged_at_, sealed_at_;
   std::deque<Awaited> awaited_;
   Piece piece_;            // that is being filled
   int64_t sealed_ms_ = 0;  // `complete_ms` of the one before
   uint64_t piece_bytes_ = kMaxPieceBytes, reserve_ = 0;
   bool begun_ = false, open_ = false;
+  bool stalled_ = false;  // the source has sent all that it has, and that is too old
 };
 
 }  // namespace mainstay::backup::redis
