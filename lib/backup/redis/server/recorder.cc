@@ -17,7 +17,7 @@ constexpr Duration kChooseInterval =
     std::chrono::seconds(2);  // while it reads from the primary, or its source stalls
 constexpr Duration kStalled = std::chrono::seconds(2);
 constexpr Duration kSilent = std::chrono::seconds(30);
-constexpr Duration kBatch = std::chrono::milliseconds(5);  // instead of waking for each write
+constexpr Duration kBatch = std::chrono::milliseconds(30);  // instead of waking for each write
 constexpr size_t kSmallRead = 64 << 10;
 constexpr size_t kMaxAwaited = 600;
 
