@@ -109,6 +109,9 @@ absl::Status RedisRestore::Describe(const std::string& to, bool dry_run) const {
   for (const std::string& damage : plan_.damage)
     out << "Damaged, and left out: " << Printable(damage) << "\n";
   if (!plan_.others.empty() && plan_.target_ms == 0) out << Printable(plan_.others) << "\n";
+  if (!plan_.lost_in.empty())
+    out << "A failover lost writes around that time, and they are left out; `--cluster " << archive_.cluster
+        << "/" << plan_.lost_in << "` restores them.\n";
   out << std::flush;
   if (!dry_run) return absl::OkStatus();
   Progress progress(program_, "restore");

@@ -173,7 +173,7 @@ absl::Status AddSteps(store::ObjectStore* store, const Choice& choice, RestorePl
   std::stable_sort(pieces.begin(), pieces.end(),
                    [](const auto& a, const auto& b) { return a.first.from < b.first.from; });
   for (const auto& [piece, link] : pieces)
-    if (piece.complete_ms >= plan->target_ms)
+    if (piece.complete_ms >= plan->target_ms && piece.to <= link->limit)
       plan->witnessed_ms = std::min(plan->witnessed_ms, piece.complete_ms);
   std::set<const Origin*> writers;
   for (const auto& [piece, link] : pieces) {
@@ -235,6 +235,12 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
         plan.damage.push_back(problem);
   }
   MAINSTAY_RETURN_IF_ERROR(AddSteps(store, choice, &plan));
+  for (const History::Link& link : choice.history->links) {
+    const std::vector<Piece>& runs = link.archive->runs;
+    if (!runs.empty() && runs.back().to > link.limit && link.archive->origin.created_ms <= plan.target_ms &&
+        plan.target_ms <= runs.back().complete_ms && runs.back().complete_ms < plan.witnessed_ms)
+      plan.lost_in = link.archive->origin.id;
+  }
   return plan;
 }
 

@@ -38,6 +38,7 @@ struct RestorePlan {
   std::vector<Step> steps;
   std::vector<ServerKind> writers;
   std::vector<std::string> damage;  // of later snapshots, in place of which this one is used
+  std::string lost_in;              // an archive with writes from around the target that a failover lost
   std::string others;               // a sentence on clusters that Target::system_id left out
 
   int64_t time_ms() const { return target_ms == 0 ? complete_ms : std::min(target_ms, complete_ms); }

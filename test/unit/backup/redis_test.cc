@@ -81,9 +81,12 @@ class RedisArchive : public testing::Test {
     EXPECT_TRUE(store_->PutNew(folder + "done.json", store::Content::OfText(ToJson(s)), {}).ok());
     return absl::StrCat(dir_, "/store/", folder);
   }
+  absl::StatusOr<RestorePlan> Plan(const Target& target) {
+    return PlanRestore(store_.get(), ReadCatalog(store_.get(), "c").value(), target);
+  }
   // The letters in the restored file, or the error.
   std::string Restored(const Target& target) {
-    const auto plan = PlanRestore(store_.get(), ReadCatalog(store_.get(), "c").value(), target);
+    const auto plan = Plan(target);
     if (!plan.ok()) return plan.status().ToString();
     const auto cut = Restore(store_.get(), *plan, [](uint64_t) {}).WriteTo(dir_ + "/to", false);
     if (!cut.ok()) return cut.status().ToString();
@@ -129,6 +132,9 @@ TEST_F(RedisArchive, WhatAFailoverLostIsRestoredOnlyByName) {
   EXPECT_EQ(Restored({At(4)}), "Abcd");
   EXPECT_EQ(Restored({}), "Abcde");
   EXPECT_EQ(Restored({.archive = Id('2')}), "ABXy");
+  EXPECT_EQ(Plan({At(3)})->lost_in, Id('2'));
+  EXPECT_EQ(Plan({At(3)})->witnessed_ms, At(5));  // the marks of the lost piece are lost too
+  EXPECT_EQ(Plan({At(5)})->lost_in, "");
 }
 
 TEST_F(RedisArchive, AHoleIsNeverSkipped) {
