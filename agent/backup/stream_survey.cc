@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
+#include "lib/backup/postgres/wal_histories.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/rpc/api/status_view.h"

@@ -166,7 +166,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       Opened(c, e, op);
       break;
     case EngineOp::kReopen:
-      if (s.memory.lineage == 0) s.memory.lineage = op.epoch;
+      if (s.memory.lineage == 0 || op.restored) s.memory.lineage = op.epoch;
       if (op.restored && s.restore) s.restore->step = Restore::Step::kOpen;
       Opened(c, e, op);
       break;

@@ -141,6 +141,7 @@ bool HandoverRefused(const Context& c) {
 
 void ActHandoverRefused(Context& c) {
   c.facts = c.s.handover->problem;
+  c.s.restore.reset();  // or the next switchover would go on with it
   SetPhase(c, Phase::kPrimary);
   FinishAdminRequest(c, AdminStatus::kRefused, c.facts + ". " + c.set().self.name + " stays the primary");
 }
@@ -163,8 +164,9 @@ void ActHandoverStop(Context& c) {
 static bool StopEnded(const State& s) { return s.handover->step == Handover::Step::kStop && EngineIdle(s); }
 
 bool StoppedForHandover(const State& s) {
-  // Redis runs on without taking writes, and a probe may see that while a restore records its term.
-  const bool closed = s.set->volatile_data && s.restore && !s.db.writable;
+  // Redis runs on without taking writes, so while a restore records its term, a probe may see it running, or hang
+  // and repeat its last report.
+  const bool closed = s.set->volatile_data && s.restore && (Restoring(s) || !s.db.writable);
   return StopEnded(s) && (s.db.state == DbState::kStopped || closed) && s.open_epoch == 0;
 }
 

@@ -48,6 +48,26 @@ TEST(Handover, IsRefusedWhereAStopWouldLoseTheData) {
   EXPECT_EQ(answer->message, "a script runs. b stays the primary");
 }
 
+TEST(Handover, ARefusedRestoreIsOver) {
+  State s = HandingOver(true);
+  s.restore = Restore{Restore::Step::kStop, 4};
+  EXPECT_FALSE(Step(s, Busy(), kNow).state.restore.has_value());
+}
+
+TEST(Handover, AProbeAfterTheStopDoesNotFailARestore) {
+  State s = HandingOver(true);
+  s.admin->kind = AdminKind::kRestore;
+  s.restore = Restore{Restore::Step::kStop, 4};
+  s.handover->step = Handover::Step::kStop;
+  s.engine = {};
+  s.open_epoch = 0;
+  DbReport hung = s.db;  // as before the stop
+  hung.at = kNow;
+  const Result r = Step(s, hung, kNow);
+  EXPECT_THAT(Decided(r), HasSubstr("restore.term"));
+  EXPECT_EQ(r.state.phase, Phase::kHandover);
+}
+
 TEST(Handover, GoesOnWhereADiskHasTheData) {
   EXPECT_THAT(Decided(Step(HandingOver(false), Busy(), kNow)), HasSubstr("handover.stop"));
 }
