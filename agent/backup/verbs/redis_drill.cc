@@ -176,6 +176,9 @@ backup::DrillResult RunRedisDrill(const Archive& archive, const backup::Drill::O
   status.Update(drill.StopServer());
   status.Update(backup::DeleteTree(options.data_dir));
   result.ended_ms = UnixMillis();
+  // Results are ordered by the second in their id, so the next drill must not begin in the same one.
+  std::this_thread::sleep_for(
+      std::chrono::milliseconds(std::clamp<int64_t>(result.started_ms + 1000 - result.ended_ms, 0, 1000)));
   result.problem = std::string(status.message());
   const absl::Status stored =
       WriteDrill(archive.store.get(), archive.cluster, result, backup::kNoDeadlineOfItsOwn);
