@@ -82,6 +82,9 @@ void BackupSchedule::Look(const backup::ArchiveStatus& now) {
     look_backoff_.Reset();
     const Duration interval = std::max(kLookInterval, next.archive.look_interval);
     next_look_ = next.archive.unfinished ? looked_at_ : looked_at_ + interval;
+    // Only a look finds a first backup that was made by hand.
+    if (config().engine->has_stream && next.archive.newest.id.empty())
+      next_look_ = looked_at_ + next.archive.look_interval;
     next.looked_ms = UnixMillis();
     next.look_overdue_at = looked_at_ + 3 * interval;
   } else {
