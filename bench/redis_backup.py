@@ -145,8 +145,8 @@ def table(data: dict) -> str:
 
 def main(argv: "list[str]") -> int:
     p = argparse.ArgumentParser(prog="./dev bench --backup --engine redis", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--rounds", type=int, default=8, help="with the recorder, and as many without (default 8)")
-    p.add_argument("--requests", type=int, default=150_000, help="of a round (default 150000)")
+    p.add_argument("--rounds", type=int, default=30, help="with the recorder, and as many without; single pairs differ by 10 %% (default 30)")
+    p.add_argument("--requests", type=int, default=75_000, help="of a round (default 75000)")
     p.add_argument("--size", type=float, default=2, metavar="GB", help="of the restored data (default 2)")
     p.add_argument("--runs", type=int, default=3, help="of the restore (default 3)")
     p.add_argument("--build", metavar="DIR", help=argparse.SUPPRESS)

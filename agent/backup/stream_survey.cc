@@ -30,6 +30,17 @@ const Window* PresentWindow(const History& history, uint64_t stored) {
   return found == history.windows.end() ? nullptr : &*found;
 }
 
+// A server that was restored from another cluster names it after each later start, too.
+bool BeganByRestore(const std::vector<History>& all, const backup::redis::Origin& origin) {
+  const auto named_before = [&](const History& history) {
+    const backup::redis::Origin& other = history.links.back().archive->origin;
+    return other.system_id == origin.system_id && other.restored_from == origin.restored_from &&
+           other.created_ms < origin.created_ms;
+  };
+  return origin.restored_from == origin.system_id ||
+         (!origin.restored_from.empty() && std::none_of(all.begin(), all.end(), named_before));
+}
+
 void FindGapBefore(const std::vector<History>& all, const History& own, const Window* present,
                    backup::ArchiveSummary* out) {
   const bool hole = !own.windows.empty() && present != &own.windows.front();
@@ -44,11 +55,34 @@ void FindGapBefore(const std::vector<History>& all, const History& own, const Wi
   const backup::redis::Origin& first = own.links.back().archive->origin;
   if (hole || !first.parent.empty()) {
     out->gap = kHole;
-  } else if (first.restored_from == first.system_id) {
+  } else if (BeganByRestore(all, first)) {
     if (present == nullptr) out->gap = backup::kBeganByRestore;
   } else if (present == nullptr || UnixMillis() - out->gap_to_ms < kRestartGapMs) {
     out->gap = kRestarted;
   }
+}
+
+// After the loss of all volumes a cluster opens empty, and looks well. Its users must learn where their data are.
+void FindPredecessor(const std::string& cluster, const std::vector<History>& all, const History& own,
+                     const Window* present, backup::ArchiveSummary* out) {
+  int64_t founded_ms = INT64_MAX;
+  for (const History& history : all) {
+    const backup::redis::Origin& first = history.links.back().archive->origin;
+    if (first.system_id != own.origin().system_id) continue;
+    if (!first.restored_from.empty()) return;
+    founded_ms = std::min(founded_ms, first.created_ms);
+  }
+  if (present == nullptr || UnixMillis() - founded_ms > kRestartGapMs) return;
+  const auto last = std::find_if(all.rbegin(), all.rend(), [&](const History& other) {
+    return other.origin().system_id != own.origin().system_id && !other.windows.empty();
+  });
+  if (last == all.rend() || last->windows.back().to_ms() >= founded_ms) return;
+  out->gap_from_ms = last->windows.back().to_ms();
+  out->gap_to_ms = founded_ms;
+  out->gap = absl::StrCat(
+      "this cluster began without the data of the one before it. To replace the present data by those, run "
+      "`mainstay restore --in-place --cluster ",
+      cluster, "/", last->origin().system_id, " --time ", FormatUtcMillis(out->gap_from_ms), "`");
 }
 
 std::string FindOtherWriter(const std::vector<History>& all, const History& own) {
@@ -141,6 +175,7 @@ absl::Status StreamSurvey::Look(const backup::ArchiveStatus& archive, const std:
     next.other_cluster = FindOtherWriter(all, *history);
     JudgeHistory(*history, present, keys, &next);
     if (!archive.snapshots_only) FindGapBefore(all, *history, present, &next);
+    if (next.gap.empty()) FindPredecessor(cluster_, all, *history, present, &next);
   }
   if (summary_.runs == next.runs && next.findings.empty()) {
     if (next.newest.ended_ms < summary_.newest.ended_ms)

@@ -10,8 +10,8 @@ void AddStorage(Grammar* app, CommandLine* p) {
            "the agent's configuration file; its backup settings are used");
   app->Add("--url", &p->backup.url,
            "another storage, such as file:///DIRECTORY or s3://BUCKET/PREFIX (docs/BACKUP.md)");
-  app->Add("--credentials", &p->backup.credentials, "with --url: the directory of the credentials");
-  app->Add("--ca", &p->backup.ca, "with --url: the storage's CA file");
+  app->Add("--credentials", &p->backup.credentials, "the directory of the storage's credentials");
+  app->Add("--ca", &p->backup.ca, "the storage's CA file");
   app->Add("--cluster", &p->backup.cluster,
            "CLUSTER or CLUSTER/ARCHIVE to read (default: the configuration's cluster)");
 }
@@ -132,6 +132,13 @@ void AddBrokerStorageVerbs(Grammar* broker, CommandLine* p) {
   AddIdentity(fetch, p);
   fetch->Add("--time", &p->backup.time, "take the last backup up to this time (default: the newest)");
   fetch->Add("--to", &p->backup.to, "the file to make; it must not exist").Required();
+}
+
+store::StoreOptions ChooseStorage(const BackupFlags& flags, store::StoreOptions configured) {
+  if (!flags.url.empty()) configured = {flags.url};
+  if (!flags.credentials.empty()) configured.credentials_dir = flags.credentials;
+  if (!flags.ca.empty()) configured.ca_file = flags.ca;
+  return configured;
 }
 
 bool IsBackupVerb(const std::string& verb) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "agent/ctl/ctl.h"
+#include "lib/store/object_store.h"
 
 namespace mainstay::ctl {
 
@@ -38,6 +39,9 @@ struct BackupFlags {
 
   bool shifts_expiry() const { return expiry == "shift"; }
 };
+
+// The configured credentials are never sent to the storage of --url.
+store::StoreOptions ChooseStorage(const BackupFlags& flags, store::StoreOptions configured);
 
 bool IsBackupVerb(const std::string& verb);
 

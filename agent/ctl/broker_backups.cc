@@ -24,13 +24,13 @@ struct BrokerArchive {
 
 absl::StatusOr<BrokerArchive> OpenBrokerArchive(BackupFlags flags, bool decrypts, const CommonFlags& common,
                                                 const Program& program) {
-  store::StoreOptions options{flags.url, flags.credentials, flags.ca};
+  store::StoreOptions options = ChooseStorage(flags, {});
   const std::string file = FindConfigFile(common, program);
   if (!file.empty() && (flags.url.empty() || flags.cluster.empty())) {
     const agent::LoadedConfig loaded = agent::LoadConfig({.file = file, .flags = {}}, program.environment);
     if (!loaded.ok()) return absl::InvalidArgumentError(loaded.Problems());
     const agent::Config& c = loaded.config;
-    if (flags.url.empty()) options = {c.backup.url, c.backup.credentials, c.backup.ca};
+    options = ChooseStorage(flags, {c.backup.url, c.backup.credentials, c.backup.ca});
     if (flags.cluster.empty()) flags.cluster = c.cluster;
     if (flags.identity.empty() && decrypts) flags.identity = c.restore.identity;
   }

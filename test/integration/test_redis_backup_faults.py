@@ -2,6 +2,7 @@
 """The recorder of Redis while members and the storage fail: it leaves no gap or names it, and is never taken for a replica."""
 import contextlib
 import os
+import re
 import time
 
 from base import main
@@ -69,6 +70,22 @@ class Members(RecordingCase):
         fresh.fail_over()
         self.assertEqual(fresh.common_digest(), has)
         self.assertEqual(self.fill(fresh), fresh.digest_at(fresh.moment()))
+
+    def test_all_volumes_are_lost_and_the_cluster_opens_empty(self):
+        c = self.recording(2)
+        before = self.fill(c)
+        c.moment()
+        c.kill_everything()
+        for m in c.members:
+            m.wipe()
+            m.start()
+        self.assertFalse(c.common_digest())
+        self.status_says(c, "began without the data")
+        [advice] = re.findall(r"`mainstay\s+(restore[^`]*)`", c.ready().ctl("status").stdout)
+        c.ready().archive(*advice.split(), "--yes")
+        self.assertEqual(c.common_digest(), before)
+        self.assertEqual(self.fill(c), c.digest_at(c.moment()))
+        self.assertFalse(c.archive_status().get("gap"))
 
 
 @needs_stream

@@ -8,6 +8,7 @@ from redis_archive_case import RecordingCase, needs_stream
 from redis_history import has_field_expiry
 
 LIFE = 15
+MIGRATE = "redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]))"
 CHANGES = ("HPERSIST K FIELDS 1 a", "HGETEX K PERSIST FIELDS 1 a", "HINCRBY K a 5", "HINCRBYFLOAT K a 1.5", "HEXPIRE K 999 GT FIELDS 1 a",
            "HEXPIRE K 14 LT FIELDS 1 a", "HSETEX K FXX EX 999 FIELDS 1 a 7", "HSETEX K FXX KEEPTTL FIELDS 1 a 7", "HSETEX K EX 14 FIELDS 1 PXAT 7",
            "HPEXPIREAT K 9999999999999 FIELDS 1 a", "HPEXPIREAT K 30000000000000 FIELDS 1 a")
@@ -43,6 +44,9 @@ class Fields(RecordingCase):
         self.make(primary, "snapshot")
         primary.archive("backup")
         self.make(primary, "stream")
+        for key in primary.call("KEYS", "stream:*", db=3):
+            primary.call("EVAL", MIGRATE, 2, key, key.replace("stream", "migrated"), db=3)
+            primary.call("EVAL", MIGRATE + " redis.call('HSET', KEYS[2], 'more', 1)", 2, key, key.replace("stream", "in-a-transaction"), db=3)
         for key in primary.call("KEYS", "*", db=3):
             primary.call(*CHANGES[int(key.split(":")[2])].replace(" K ", f" {key} ").split(), db=3)
         due, then, when = time.time() + LIFE, fields_of(primary), c.moment()

@@ -111,6 +111,10 @@ class Verbs(RecordingCase):
         c.reload({})
         c.wait("status has both", lambda: all((c.archive_status().get("drill") or {}).get(end) for end in ("proven", "failed")), c.bound)
 
+    def test_other_credentials_for_the_configured_storage(self):
+        c = self.recording(1, storage="s3")
+        self.refused(c.primary().archive("backup", "list", "--credentials", c.folder("no-keys"), check=False), "no-keys")
+
     def test_refusals(self):
         c = self.recording(2)
         present, when, primary = self.fill(c), c.moment(), c.primary()

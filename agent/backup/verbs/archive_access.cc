@@ -72,7 +72,7 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
   if (needs_config && !flags.in_place && flags.url.empty())
     MAINSTAY_RETURN_IF_ERROR(agent::CheckMayBackUp(*out.config));
   if (!flags.cluster.empty()) out.cluster = flags.cluster;
-  if (!flags.url.empty()) out.options = {flags.url, flags.credentials, flags.ca};
+  out.options = ChooseStorage(flags, out.options);
   if (out.cluster.empty() || out.options.url.empty()) {
     return absl::InvalidArgumentError(
         "no archive is known; set backup.url in the configuration, or give --url and --cluster");

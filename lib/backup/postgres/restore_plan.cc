@@ -250,8 +250,9 @@ static absl::StatusOr<RestorePlan> PlanAmong(store::ObjectStore* store, const Ca
   const bool nothing = std::all_of(catalog.archives.begin(), catalog.archives.end(),
                                    [](const ArchiveEntry& a) { return a.backups.empty(); });
   if (nothing) {
-    return absl::NotFoundError(absl::StrCat("there is no complete base backup in ", store->Describe(),
-                                            "; `mainstay backup` makes one"));
+    return absl::NotFoundError(
+        absl::StrCat("there is no complete base backup in ", store->Describe(),
+                     "; check the URL and the cluster's name, or make one with `mainstay backup`"));
   }
   const std::string ranges = Ranges(catalog);
   if (choices.empty()) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <openssl/sha.h>
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 
 namespace mainstay::backup::redis {
@@ -118,6 +120,10 @@ local function move_fields(key)
     if time > 0 and time < limit then redis.call('HPEXPIREAT', key, decimal(time + fields_by), 'FIELDS', 1, field) end
   end)
 end
+if KEYS[1] then
+  if redis.call('TYPE', KEYS[1]).ok == 'hash' then move_fields(KEYS[1]) end
+  return
+end
 for db, counts in string.gmatch(redis.call('INFO', 'keyspace'), 'db(%d+):(%S+)') do
   redis.call('SELECT', db)
   if keys_by > 0 and string.find(counts, 'expires=[1-9]') then scan(move_key) end
@@ -125,15 +131,25 @@ for db, counts in string.gmatch(redis.call('INFO', 'keyspace'), 'db(%d+):(%S+)')
 end
 )";
 
+std::string Script() { return absl::StrCat(kReadFields, kMoveLifetimes); }
+
+std::string ScriptDigest() {
+  const std::string script = Script();
+  std::string digest(SHA_DIGEST_LENGTH, 0);
+  SHA1(reinterpret_cast<const unsigned char*>(script.data()), script.size(),
+       reinterpret_cast<unsigned char*>(digest.data()));
+  return absl::BytesToHexString(digest);
+}
+
 // A member starts as a replica that serves nothing, and would refuse the script even from its own file.
-std::string MoveLifetimes(int64_t keys_by_ms, int64_t fields_by_ms, int64_t delay_ms) {
+std::string MoveLifetimes(std::vector<std::string> call, int64_t keys_by_ms, int64_t fields_by_ms,
+                          int64_t delay_ms) {
   const auto serve = [](const char* value) {
     return EncodeCommand({"CONFIG", "SET", "replica-serve-stale-data", value});
   };
-  const std::string script =
-      EncodeCommand({"EVAL", absl::StrCat(kReadFields, kMoveLifetimes), "0", absl::StrCat(keys_by_ms),
-                     absl::StrCat(fields_by_ms), absl::StrCat(delay_ms), absl::StrCat(kDelayBeforeMs)});
-  return serve("yes") + script + serve("no");
+  for (const int64_t ms : {keys_by_ms, fields_by_ms, delay_ms, kDelayBeforeMs})
+    call.push_back(absl::StrCat(ms));
+  return serve("yes") + EncodeCommand(call) + serve("no");
 }
 
 }  // namespace
@@ -148,10 +164,16 @@ bool NeedsFieldDelay(const ServerKind& writer) {
   return !writer.version.valkey && std::pair(writer.version.major, writer.version.minor) >= std::pair(7, 4);
 }
 
-std::string DelayFields() { return MoveLifetimes(0, kFieldDelayMs, 0); }
+std::string DelayFields() { return MoveLifetimes({"EVAL", Script(), "0"}, 0, kFieldDelayMs, 0); }
+
+std::string DelayFieldsOf(const std::string& key) {
+  static const auto* const digest = new std::string(ScriptDigest());
+  return MoveLifetimes({"EVALSHA", *digest, "1", key}, 0, kFieldDelayMs, 0);
+}
 
 std::string SettleLifetimes(bool delayed, int64_t shift_ms) {
-  return delayed || shift_ms > 0 ? MoveLifetimes(shift_ms, shift_ms, delayed ? kFieldDelayMs : 0) : "";
+  if (!delayed && shift_ms <= 0) return "";
+  return MoveLifetimes({"EVAL", Script(), "0"}, shift_ms, shift_ms, delayed ? kFieldDelayMs : 0);
 }
 
 }  // namespace mainstay::backup::redis

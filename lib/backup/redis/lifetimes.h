@@ -19,6 +19,8 @@ inline constexpr int64_t kDelayBeforeMs = 5 * kFieldDelayMs;  // later times sta
 
 bool NeedsFieldDelay(const ServerKind& writer);
 std::string DelayFields();
+// For a key that RESTORE has written after DelayFields.
+std::string DelayFieldsOf(const std::string& key);
 // Ends the delay, if `delayed`, and adds `shift_ms` to the lifetimes of all keys and fields.
 std::string SettleLifetimes(bool delayed, int64_t shift_ms);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <utility>
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -53,9 +54,14 @@ void StreamScanner::EndCommand() {
   } else if (!IsWord(name, "ping") && !IsWord(name, "replconf")) {
     wrote_ = true;
   }
+  if (restored_ && type_read_) {
+    addition_ = DelayFieldsOf(restored_->substr(0, restored_->size() - 2));
+    at_ += addition_.size();
+  }
+  restored_.reset();
   if (target_ms_ == 0 && !in_transaction_) cut_.bytes = at_;
   words_ = word_ = 0;
-  in_options_ = is_time_ = false;
+  in_options_ = is_time_ = type_read_ = false;
   for (std::string& word : kept_) word.clear();
 }
 
@@ -71,6 +77,8 @@ void StreamScanner::EndWord() {
     in_options_ = is_time_ = false;
   } else if (in_options_) {
     OnOption();
+  } else if (word_ == 0 && delay_fields_ && IsWord(kept_[0], "restore")) {
+    restored_.emplace();
   } else if (word_ == 1 && delay_fields_) {
     is_time_ = IsWord(kept_[0], "hpexpireat");
     in_options_ = is_time_ || IsWord(kept_[0], "hsetex");
@@ -91,9 +99,21 @@ void StreamScanner::OnOption() {
   }
 }
 
+// RESTORE KEY TIME VALUE ..., where the value begins with its type in rdb.h.
+void StreamScanner::ReadRestore(absl::string_view bytes) {
+  constexpr uint8_t kFirstTypeWithFieldTimes = 22;
+  if (!restored_) return;
+  if (word_ == 1) absl::StrAppend(&*restored_, bytes);
+  const bool is_type = word_ == 3 && !std::exchange(type_read_, true);
+  if (restored_->size() > kLongestRestoredKey ||
+      (is_type && static_cast<uint8_t>(bytes[0]) < kFirstTypeWithFieldTimes))
+    restored_.reset();
+}
+
 size_t StreamScanner::ReadWord(absl::string_view bytes) {
   const size_t n = std::min<uint64_t>(left_, bytes.size());
   if (word_ < kKeptWords) kept_[word_].append(bytes.data(), std::min(n, kKeptBytes - kept_[word_].size()));
+  ReadRestore(bytes.substr(0, n));
   left_ -= n;
   if (in_options_) option_.append(bytes.data(), std::min(n, kKeptBytes - option_.size()));
   if (!is_time_) at_ += n;
@@ -130,6 +150,10 @@ absl::Status StreamScanner::Feed(absl::string_view bytes) {
       return absl::DataLossError(absl::StrCat("byte ", at_, " after the snapshot is no part of a command"));
     }
     if (replaced) copied = i;
+    if (!addition_.empty()) {
+      absl::StrAppend(&output_, bytes.substr(copied, i - copied), std::exchange(addition_, ""));
+      copied = i;
+    }
   }
   output_.append(bytes.data() + copied, bytes.size() - copied);
   return absl::OkStatus();

@@ -44,10 +44,12 @@ class StreamScanner {
 
  private:
   static constexpr size_t kKeptWords = 3, kKeptBytes = 96;
+  static constexpr size_t kLongestRestoredKey = 1 << 20;
 
   size_t ReadWord(absl::string_view bytes);
   bool ReadLength(char c);
   void EndWord();
+  void ReadRestore(absl::string_view bytes);
   void OnOption();
   void EndCommand();
   void OnMark(const TimeMark& mark);
@@ -64,6 +66,10 @@ class StreamScanner {
   uint64_t words_ = 0, word_ = 0;         // of the command; 0 words: between commands
   uint64_t left_ = 0;                     // of the word, with its CR LF
   std::string kept_[kKeptWords];          // the beginnings of the first words, likewise
+  // The key of a RESTORE, with its CR LF, while its value may be a hash whose fields have lifetimes.
+  std::optional<std::string> restored_;
+  bool type_read_ = false;
+  std::string addition_;  // to the output, after the command that has just ended
   bool in_transaction_ = false, wrote_ = false, done_ = false;
 };
 

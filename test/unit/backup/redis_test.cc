@@ -202,20 +202,22 @@ TEST(RedisStream, NeitherAValueNorATransactionIsCut) {
 }
 
 TEST(RedisStream, OnlyTheTimesOfFieldsAreDelayed) {
-  const auto commands = [](const std::string& time) {
-    return EncodeCommand({"HPEXPIREAT", "k", time, "FIELDS", "1", "7"}) +
+  const auto commands = [](const std::string& time, const std::string& after_hash) {
+    return EncodeCommand({"RESTORE", "hash\r\n", "0", "\x19\x01", "REPLACE"}) + after_hash +
+           EncodeCommand({"RESTORE", "set", "0", "\x02\x19"}) +
+           EncodeCommand({"HPEXPIREAT", "k", time, "FIELDS", "1", "7"}) +
            EncodeCommand({"SET", "k", "v", "PXAT", "7"}) +
            EncodeCommand({"hsetex", "PXAT", "FXX", "PXAT", time, "FIELDS", "1", "PXAT", "7"}) +
            EncodeCommand({"HSETEX", "k", "FIELDS", "1", "PXAT", "7", "pxat", time});
   };
-  const std::string stream = commands("7");
+  const std::string stream = commands("7", "");
   for (size_t split = 0; split < stream.size(); ++split) {
     StreamScanner scanner(0, true);
     ASSERT_TRUE(scanner.Feed(stream.substr(0, split)).ok());
     std::string output = scanner.output();
     ASSERT_TRUE(scanner.Feed(stream.substr(split)).ok());
     output += scanner.output();
-    ASSERT_EQ(output, commands("10000000000007"));
+    ASSERT_EQ(output, commands("10000000000007", DelayFieldsOf("hash\r\n")));
     ASSERT_EQ(scanner.cut().bytes, output.size());
   }
 }
