@@ -131,7 +131,7 @@ void AddBrokerStorageVerbs(Grammar* broker, CommandLine* p) {
   AddStorage(fetch, p);
   AddIdentity(fetch, p);
   fetch->Add("--time", &p->backup.time, "take the last backup up to this time (default: the newest)");
-  fetch->Add("--to", &p->backup.to, "the file to make; it must not exist").Required();
+  fetch->Add("--to", &p->backup.to, "a file that does not exist yet, or - for standard output").Required();
 }
 
 store::StoreOptions ChooseStorage(const BackupFlags& flags, store::StoreOptions configured) {

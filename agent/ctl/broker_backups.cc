@@ -72,12 +72,13 @@ absl::StatusOr<std::string> FetchDefinitions(const BackupFlags& flags, const Com
     return absl::InvalidArgumentError(
         absl::StrCat("--time ", flags.time, " is not a time with a zone; write it as 2026-12-23T14:03:00Z"));
   struct stat existing {};
-  if (lstat(flags.to.c_str(), &existing) == 0)
+  if (flags.to != "-" && lstat(flags.to.c_str(), &existing) == 0)
     return absl::InvalidArgumentError(absl::StrCat(flags.to, " exists; give --to the name of a new file"));
   MAINSTAY_ASSIGN_OR_RETURN(const BrokerArchive archive, OpenBrokerArchive(flags, true, common, program));
   MAINSTAY_ASSIGN_OR_RETURN(const auto stored,
                             rabbitmq::ChooseStored(archive.storage.get(), archive.name, time));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, rabbitmq::FetchStored(archive.storage.get(), stored));
+  MAINSTAY_ASSIGN_OR_RETURN(std::string text, rabbitmq::FetchStored(archive.storage.get(), stored));
+  if (flags.to == "-") return text;
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(flags.to, text));
   return absl::StrCat("Wrote the definitions of ", stored.archive.ToString(), " as of ",
                       FormatUtcMillis(stored.unix_ms), " to ", flags.to, ".\n");
@@ -85,8 +86,9 @@ absl::StatusOr<std::string> FetchDefinitions(const BackupFlags& flags, const Com
 
 int PrintOrFail(const absl::StatusOr<std::string>& output, const Program& program) {
   if (output.ok()) {
-    *program.out << *output;
-    return kExitOk;
+    if (*program.out << *output << std::flush) return kExitOk;
+    *program.err << "mainstay broker: the output could not be written\n";
+    return kExitFailed;
   }
   const absl::Status& status = output.status();
   *program.err << "mainstay broker: " << Printable(std::string(status.message())) << "\n";

@@ -94,7 +94,8 @@ void AddBroker(Grammar* root, CommandLine* p) {
   add("backup", "back up the definitions now", BrokerTask::kBackup, BrokerTask::kBackup);
   AddBrokerStorageVerbs(broker, p);
   add("restore", "restore missing definitions from a backup", BrokerTask::kRestore, BrokerTask::kRestore)
-      ->Add("file", &p->restored_file, "a backup, or output of `rabbitmqctl export_definitions`")
+      ->Add("file", &p->restored_file,
+            "a backup, or output of `rabbitmqctl export_definitions`; - is standard input")
       .Required();
   add("flags", "list stable feature flags that are disabled", BrokerTask::kFlags, BrokerTask::kEnableFlags)
       ->Add("--enable", &p->enable, "enable them, once all members are upgraded; cannot be undone");

@@ -139,17 +139,16 @@ void RabbitAgent::BuildDefinitions(const std::string& ns) {
     UpdateLoading();
     Show();
   };
+  const auto event = [config = config_](const std::string& reason, const std::string& note) {
+    PostPodEvent(config, reason, note);
+  };
   restorer_ = std::make_unique<DefinitionsRestorer>(
-      config_, DefinitionsRestorer::Parts{&loop_, outputs_->audit(), node_.get(), leads, changed});
+      config_, DefinitionsRestorer::Parts{&loop_, outputs_->audit(), node_.get(), leads, changed, event});
   definitions_manager_ = std::make_unique<DefinitionsManager>(
       config_, DefinitionsManager::Parts{&loop_, outputs_->audit(), node_.get(), leads, changed,
                                          [this] { return restorer_->unfinished(); }, ns});
   loader_ = std::make_unique<DefinitionsLoader>(
-      config_,
-      DefinitionsLoader::Parts{&loop_, outputs_->audit(), node_.get(), changed,
-                               [config = config_](const std::string& reason, const std::string& note) {
-                                 PostPodEvent(config, reason, note);
-                               }});
+      config_, DefinitionsLoader::Parts{&loop_, outputs_->audit(), node_.get(), changed, event});
 }
 
 absl::Status RabbitAgent::Build() {

@@ -72,7 +72,8 @@ void DefinitionsRestorer::OnNode() {
 }
 
 void DefinitionsRestorer::Advance(bool imports) {
-  job_.Run([this, config = config_, source = restore_, imports, run = run_](const StorageJob::Open& open) {
+  job_.Run([this, config = config_, source = restore_, imports, run = run_, event = parts_.event,
+            before = record_.value_or(RestoreRecord()).state](const StorageJob::Open& open) {
     rabbitmq::InitialRestore restore{
         .node = config.node, .note_file = RestoreNoteOf(config), .wanted = !source.cluster.empty()};
     if (imports) {
@@ -81,7 +82,11 @@ void DefinitionsRestorer::Advance(bool imports) {
       restore.fetch = [&] { return FetchBackup(source, open); };
     }
     erlang::Session session(ClientOf(config));
-    return [this, run, imports, record = rabbitmq::AdvanceRestore(&session, restore)] {
+    const absl::StatusOr<RestoreRecord> record = rabbitmq::AdvanceRestore(&session, restore);
+    if (imports && record.ok() && record->state != before &&
+        (record->state == RestoreRecord::kFailed || record->state == RestoreRecord::kIncomplete))
+      event("DefinitionsNotRestored", record->sentence);
+    return [this, run, imports, record] {
       if (run == run_) Ended(record, imports);
     };
   });

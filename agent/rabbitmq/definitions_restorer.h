@@ -29,6 +29,7 @@ class DefinitionsRestorer : public Part {
     NodeControl* node = nullptr;
     std::function<bool()> leads;
     std::function<void()> changed;  // the status or Loading has changed
+    std::function<void(const std::string& reason, const std::string& note)> event;  // may block
   };
   DefinitionsRestorer(const Config& config, Parts parts);
 

@@ -11,6 +11,7 @@
 #include "lib/base/wall_clock.h"
 #include "lib/rabbitmq/control/control.h"
 #include "lib/rabbitmq/definitions/declarer.h"
+#include "lib/rabbitmq/definitions/initial_restore.h"
 #include "lib/rabbitmq/erlang/session.h"
 
 namespace mainstay::agent {
@@ -54,6 +55,11 @@ absl::Status DefinitionsUploader::Work(const Settings& settings, bool forced, co
   if (read_from != cluster_id)
     return absl::AbortedError("the cluster was created anew; the agent tries again");
   const int64_t now = UnixMillis();
+  if (found.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const auto restore, rabbitmq::ReadRestoreRecord(&session, cluster_id));
+    if (restore.state == rabbitmq::RestoreRecord::kDone)
+      MAINSTAY_RETURN_IF_ERROR(rabbitmq::MarkRestored(storage, archive, now));
+  }
   MAINSTAY_ASSIGN_OR_RETURN(out->newest,
                             rabbitmq::StoreBackup(storage, archive, definitions, now, b.recipients));
   out->expired = rabbitmq::ExpireStored(storage, archive, now - b.keep / kMilli);

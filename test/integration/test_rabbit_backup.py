@@ -16,6 +16,9 @@ from rabbit_agents import RabbitAgents
 from rabbit_beside import AGENT, Beside
 from rabbit_servers import LOOPBACK, wait, wait_well
 
+QUORUM = {"x-queue-type": "quorum", "x-delivery-limit": 7}
+INTERNAL = {"exchange_type": "fanout", "durable": True, "internal": True, "arguments": {"alternate-exchange": "amq.direct"}}
+
 
 def connect(pod):
     return pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, pod.node.port))
@@ -34,6 +37,7 @@ class Backup(unittest.TestCase):
         self.addCleanup(scratch.close)
         self.new = RabbitAgents(scratch, term_wait=0)
         self.addCleanup(self.new.close)
+        self.new.servers.plugins.append("rabbitmq_shovel")
         self.old = Beside(self.new.servers, name="old", number=4)
         self.addCleanup(self.old.close)
         self.storage = os.path.join(self.old.home, "storage")
@@ -66,6 +70,7 @@ class Backup(unittest.TestCase):
         self.old.close()
         self.fetch(wanted)
         self.restore(wanted)
+        self.clients_find_what_they_declared()
         self.restarts_restore_nothing()
 
     def a_silent_storage_blocks_nothing(self):
@@ -97,13 +102,43 @@ class Backup(unittest.TestCase):
         first = os.path.join(self.storage, self.listed()[0]["object"])
         for year in (2001, 2002):
             shutil.copy(first, f"{os.path.dirname(first)}/definitions-{year}0101T000000.000Z.json.zst.age")
-        for queue in ("orders", "later"):
-            with connect(old) as connection:
-                connection.channel().queue_declare(queue, durable=True, arguments={"x-queue-type": "quorum"})
+        with connect(old) as connection:
+            channel = connection.channel()
+            channel.queue_declare("orders", durable=True, arguments=QUORUM)
+            self.declare_what_an_export_gets_wrong(channel)
             self.assertEqual(self.ask(old, "broker", "backup").count("saved to"), 2)
+            channel.queue_declare("later", durable=True, arguments=QUORUM)
+            self.ask(old, "broker", "backup")
         backups = self.listed()
         self.assertEqual((len(backups), backups[0]["time"][:4]), (4, "2002"))
         return backups[-2]
+
+    def declare_what_an_export_gets_wrong(self, channel):
+        channel.exchange_declare("inner", **INTERNAL)
+        channel.exchange_bind("inner", "amq.topic", "#")
+        channel.queue_bind("orders", "inner")
+        for transient in ({"exclusive": True}, {"durable": True, "auto_delete": True}):
+            channel.queue_bind(channel.queue_declare("", **transient).method.queue, "amq.fanout")
+        channel.queue_declare("shovelled", durable=True, arguments=QUORUM)
+        shovel = {"src-uri": "amqp://", "dest-uri": "amqp://", "src-queue": "shovelled", "dest-exchange": "amq.direct"}
+        self.old.node.ctl("set_parameter", "shovel", "move", json.dumps(shovel))
+        vhost = {"name": "/", "metadata": {"description": "ours", "default_queue_type": "quorum"}}
+        self.old.node.ctl("eval", f"ok = rabbit_definitions:import_raw(<<{json.dumps(json.dumps({'vhosts': [vhost]}))}>>).")
+
+    def clients_find_what_they_declared(self):
+        with connect(self.new.pods[0]) as connection:
+            channel = connection.channel()
+            channel.confirm_delivery()
+            channel.basic_publish("amq.topic", "any", b"", mandatory=True)
+            channel.exchange_declare("inner", **INTERNAL)
+            channel.queue_declare("shovelled", durable=True, arguments=QUORUM)
+        newest = self.read_storage("fetch", "--to", "-")  # of the new cluster, which replaces the old one
+        with open(os.path.join(self.old.home, "fetched.json"), encoding="utf-8") as f:
+            before, after = json.load(f), json.loads(newest)
+        for kind in ("vhosts", "parameters", "exchanges", "bindings"):
+            self.assertEqual(after[kind], before[kind])
+        again = [AGENT, "broker", "restore", "-", "--yes", "--address", self.new.leader().admin]
+        self.assertIn("created 0 of", subprocess.check_output(again, input=newest, text=True, timeout=60))
 
     def an_existing_cluster_is_not_restored(self):
         old = self.old

@@ -9,6 +9,8 @@
 #include <cerrno>
 #include <memory>
 
+#include <array>
+#include <set>
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
@@ -28,6 +30,46 @@ timespec ToTimespec(int64_t unix_ms) {
           .tv_nsec = static_cast<long>(unix_ms % 1000) * 1'000'000};
 }
 
+// Without queues that end with their client, exchanges that federation links make anew, and their bindings. An import fails on those.
+void DropTransient(Json* definitions) {
+  const auto drop = [=](const char* key, const auto& condition) {
+    if (const auto list = definitions->find(key); list != definitions->end())
+      list->erase(std::remove_if(list->begin(), list->end(), condition), list->end());
+  };
+  std::set<std::array<std::string, 3>> kept;  // type, vhost, name
+  for (const std::string type : {"queue", "exchange"}) {
+    drop((type + "s").c_str(), [&](const Json& object) {
+      const std::string name = TextOf(object, "name");
+      if (absl::StartsWith(name, "amq.") || TextOf(object, "type") == "x-federation-upstream") return true;
+      kept.insert({type, TextOf(object, "vhost"), name});
+      return false;
+    });
+  }
+  drop("bindings", [&](const Json& binding) {
+    const auto exists = [&](const std::string& type, const char* end) {
+      const std::string name = TextOf(binding, end);
+      return (type == "exchange" && absl::StartsWith(name, "amq.")) ||
+             kept.contains({type, TextOf(binding, "vhost"), name});
+    };
+    return !exists("exchange", "source") || !exists(TextOf(binding, "destination_type"), "destination");
+  });
+}
+
+// An import ignores `type`, so a queue from before its vhost's present default would get that default.
+void PinClassicQueues(Json* definitions) {
+  std::set<std::string> replicating;
+  for (const Json& vhost : definitions->value("vhosts", Json::array())) {
+    const std::string type = TextOf(vhost.value("metadata", Json()), "default_queue_type");
+    if (type == "quorum" || type == "stream") replicating.insert(TextOf(vhost, "name"));
+  }
+  if (!definitions->contains("queues")) return;
+  for (Json& queue : (*definitions)["queues"]) {
+    if (TextOf(queue, "type") == "classic" && replicating.contains(TextOf(queue, "vhost")) &&
+        queue["arguments"].is_object())
+      queue["arguments"]["x-queue-type"] = "classic";
+  }
+}
+
 absl::Status SetTime(const std::string& path, int64_t unix_ms) {
   const timespec times[2] = {ToTimespec(unix_ms), ToTimespec(unix_ms)};
   if (utimensat(AT_FDCWD, path.c_str(), times, 0) != 0)
@@ -40,6 +82,8 @@ absl::Status SetTime(const std::string& path, int64_t unix_ms) {
 // Sorts the objects, so that equal definitions give equal text: a node lists them in any order.
 std::string BackupText(const Json& definitions) {
   Json sorted = definitions;
+  DropTransient(&sorted);
+  PinClassicQueues(&sorted);
   for (const DefinitionKind& kind : DefinitionKinds()) {
     const auto list = sorted.find(kind.key);
     if (list == sorted.end()) continue;

@@ -60,11 +60,46 @@ absl::StatusOr<Term> Declarer::Ask(const char* module, const char* function, std
   return caller_.Call(module, function, std::move(arguments), deadline);
 }
 
+// rabbit_definitions leaves out exchanges with the flag `internal`, although users declare them too.
+absl::StatusOr<Json> Declarer::ReadInternalExchanges(const std::string& vhost) {
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Term all, Ask("rabbit_exchange", "info_all",
+                          {Term::Binary(vhost), Term::List({Term::Atom("name"), Term::Atom("internal")})}));
+  const auto unexpected = [](const Term& t) {
+    return absl::DataLossError("expected exchanges, got " + t.ToString());
+  };
+  if (!all.IsList()) return unexpected(all);
+  std::vector<Term> out;
+  for (const Term& info : all.items()) {
+    const Term* name = info.Find("name");
+    const Term* internal = info.Find("internal");
+    if (name == nullptr || internal == nullptr || !name->IsTuple(4, "resource")) return unexpected(info);
+    if (!internal->IsAtom("true") || absl::StartsWith(name->items()[3].text(), "amq.")) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(const Term found, Ask("rabbit_exchange", "lookup", {*name}));
+    if (found.IsTuple(2, "error") && found.items()[1].IsAtom("not_found")) continue;  // deleted meanwhile
+    if (!found.IsTuple(2, "ok") || found.items()[1].items().size() < 7) return unexpected(found);
+    const std::vector<Term>& record = found.items()[1].items();  // #exchange of rabbit.hrl
+    MAINSTAY_ASSIGN_OR_RETURN(const Term arguments, Ask("rabbit_misc", "amqp_table", {record[6]}));
+    out.push_back(Term::Map({{Term::Atom("vhost"), Term::Binary(vhost)},
+                             {Term::Atom("name"), name->items()[3]},
+                             {Term::Atom("type"), record[2]},
+                             {Term::Atom("durable"), record[3]},
+                             {Term::Atom("auto_delete"), record[4]},
+                             {Term::Atom("internal"), record[5]},
+                             {Term::Atom("arguments"), arguments}}));
+  }
+  return ReadObjects(*FindKind("exchanges"), Term::List(std::move(out)));
+}
+
 absl::StatusOr<Json> Declarer::Read() {
   Json out = Json::object();
   for (const DefinitionKind& kind : DefinitionKinds()) {
     MAINSTAY_ASSIGN_OR_RETURN(const Term answer, Ask("rabbit_definitions", kind.list, {}));
     MAINSTAY_ASSIGN_OR_RETURN(out[kind.key], ReadObjects(kind, answer));
+  }
+  for (const Json& vhost : out["vhosts"]) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Json internal, ReadInternalExchanges(TextOf(vhost, "name")));
+    for (const Json& exchange : internal) out["exchanges"].push_back(exchange);
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Term version, Ask("rabbit_misc", "version", {}));
   out["rabbitmq_version"] = version.Words();

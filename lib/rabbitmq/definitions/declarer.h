@@ -33,7 +33,7 @@ class Declarer {
  public:
   explicit Declarer(erlang::Caller* caller) : caller_(*caller) {}  // outlives this
 
-  // Reads all definitions except exclusive queues and internal objects. More than about 14,000 objects of one
+  // Reads all definitions except exclusive queues and the broker's own objects. More than about 14,000 objects of one
   // kind yield kResourceExhausted.
   absl::StatusOr<Json> Read();
   // Creates or updates these objects (existing queues and exchanges stay unchanged) and touches no others.
@@ -52,6 +52,7 @@ class Declarer {
   absl::StatusOr<std::vector<std::string>> Versions(const std::vector<std::string>& nodes);
 
  private:
+  absl::StatusOr<Json> ReadInternalExchanges(const std::string& vhost);
   absl::StatusOr<std::string> ImportPart(const Json& part);
   absl::Status ImportHalves(const Json& part, std::vector<Refusal>* refused);
   absl::Status RemoveQueue(const erlang::Term& name);

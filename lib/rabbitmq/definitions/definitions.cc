@@ -252,21 +252,32 @@ absl::StatusOr<Json> ReadDefinitions(absl::string_view text) {
 std::vector<Json> SplitDefinitions(const Json& definitions, size_t bytes) {
   std::vector<Json> out;
   size_t used = bytes;  // the first object begins a part
+  const auto add = [&](const char* key, const Json& object) {
+    const size_t size = DumpJson(object).size() + 1;
+    if (used + size > bytes) {
+      out.push_back(Json::object());
+      if (const auto version = definitions.find("rabbitmq_version"); version != definitions.end())
+        out.back()["rabbitmq_version"] = *version;
+      used = 0;
+    }
+    out.back()[key].push_back(object);
+    used += size;
+  };
+  std::vector<const Json*> shovels;
   for (const DefinitionKind& kind : DefinitionKinds()) {
     const auto list = definitions.find(kind.key);
     if (list == definitions.end()) continue;
     for (const Json& object : *list) {
-      const size_t size = DumpJson(object).size() + 1;
-      if (used + size > bytes) {
-        out.push_back(Json::object());
-        if (const auto version = definitions.find("rabbitmq_version"); version != definitions.end())
-          out.back()["rabbitmq_version"] = *version;
-        used = 0;
+      if (kind.key == absl::string_view("parameters") && TextOf(object, "component") == "shovel") {
+        shovels.push_back(&object);
+      } else {
+        add(kind.key, object);
       }
-      out.back()[kind.key].push_back(object);
-      used += size;
     }
   }
+  // Within a part the broker starts shovels before it creates queues, and a shovel declares missing queues without their type and arguments.
+  used = bytes;
+  for (const Json* shovel : shovels) add("parameters", *shovel);
   return out;
 }
 

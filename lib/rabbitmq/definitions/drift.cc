@@ -19,6 +19,7 @@ bool Empty(const Json& value) {
 // Tags have no order; an empty list and no field at all are the same to RabbitMQ.
 bool Same(absl::string_view field, const Json& a, const Json& b) {
   if (Empty(a) && Empty(b)) return true;
+  if (field == "internal") return (a == Json(true)) == (b == Json(true));  // listed only where it is set
   if (field != "tags" || !a.is_array() || !b.is_array()) return a == b;
   return std::set<Json>(a.begin(), a.end()) == std::set<Json>(b.begin(), b.end());
 }
@@ -63,11 +64,14 @@ class Pair {
     else if (is == declared && WithoutSecrets(wanted, name) != wanted)
       differences_.push_back(absl::StrCat(Cut(name, 80), " has another password than declared"));
     else
-      differences_.push_back(absl::StrCat(Cut(name, 80), " is ", is, ", declared ", declared,
-                                          fixed ? " (cannot be changed in place)" : ""));
+      differences_.push_back(
+          absl::StrCat(Cut(name, 80), " is ", is, ", declared ", declared, fixed ? WhyLeft() : ""));
     repairable_ = repairable_ || !fixed;
   }
 
+  const char* WhyLeft() const {
+    return Fixed() ? " (cannot be changed in place)" : " (is only changed by hand)";
+  }
   bool Fixed() const { return kind_ == "queues" || kind_ == "exchanges" || kind_ == "bindings"; }
 
   void Field(const std::string& field, const Json& wanted, const Json& actual) {
@@ -76,7 +80,7 @@ class Pair {
     changed_[field] = wanted;
   }
 
-  // Undeclared metadata fields are kept. The default queue type can only be set at creation.
+  // Undeclared metadata fields are kept. With another default queue type, clients could no longer declare their existing queues.
   void Metadata(const Json& wanted, const Json& actual) {
     if (!actual.is_object()) changed_["metadata"] = Json::object();
     for (const auto& [field, value] : wanted.items()) {

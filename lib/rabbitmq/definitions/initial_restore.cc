@@ -5,8 +5,10 @@
 #include <array>
 #include <vector>
 
+#include <map>
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
@@ -34,13 +36,6 @@ std::string RecordText(absl::string_view sentence) {
   return out;
 }
 
-absl::StatusOr<RestoreRecord> ReadRecord(erlang::Caller* caller, const std::string& cluster_id) {
-  MAINSTAY_ASSIGN_OR_RETURN(const Term value, caller->Call("rabbit_runtime_parameters", "value_global",
-                                                           {Term::Atom(kRestoreParameter)}, kReadDeadline));
-  return value.kind() == Term::Kind::kBinary ? DecodeRestoreRecord(value.text(), cluster_id)
-                                             : RestoreRecord();
-}
-
 absl::StatusOr<RestoreRecord> WriteRecord(erlang::Caller* caller, const std::string& cluster_id,
                                           const RestoreRecord& record) {
   const std::string text = EncodeRestoreRecord(record, cluster_id);
@@ -52,21 +47,58 @@ absl::StatusOr<RestoreRecord> WriteRecord(erlang::Caller* caller, const std::str
   return DecodeRestoreRecord(text, cluster_id);
 }
 
+bool IsUnset(const Json& value) {
+  const Json factory = {false, "", "classic", "undefined", "Default virtual host"};
+  return value.empty() || std::find(factory.begin(), factory.end(), value) != factory.end();
+}
+
+// A new cluster already has the vhost "/" and an administrator. Returns those objects of `actual` that gain settings in `field` from the backup.
+Json FillUnset(const char* kind, const char* field, const Json& backup, const Json& actual) {
+  std::map<std::string, Json> saved;
+  for (const Json& object : backup.value(kind, Json::array()))
+    saved[TextOf(object, "name")] = object.value(field, Json());
+  Json out = Json::array();
+  for (Json object : actual.at(kind)) {
+    const Json& settings = saved[TextOf(object, "name")];
+    if (!settings.is_object()) continue;
+    if (!object[field].is_object()) object[field] = Json::object();
+    const Json before = object[field];
+    for (const auto& [name, value] : settings.items())
+      if (IsUnset(object[field][name])) object[field][name] = value;
+    if (object[field] != before) out.push_back(std::move(object));
+  }
+  return out;
+}
+
+std::string FirstOf(std::vector<std::string> all) {
+  constexpr size_t kShown = 3;
+  if (all.size() > kShown) {
+    all[kShown] = absl::StrCat("and ", all.size() - kShown, " more");
+    all.resize(kShown + 1);
+  }
+  return absl::StrJoin(all, ", ");
+}
+
 absl::StatusOr<RestoreRecord> ImportBackup(erlang::Caller* caller,
                                            const absl::StatusOr<FetchedBackup>& fetched,
                                            const std::string& own_user) {
   if (!fetched.ok()) return fetched.status();
   MAINSTAY_ASSIGN_OR_RETURN(const Json definitions, ReadDefinitions(fetched->text));
   Declarer declarer(caller);
-  MAINSTAY_ASSIGN_OR_RETURN(UpkeepReport report, RestoreDefinitions(&declarer, definitions, own_user));
+  MAINSTAY_ASSIGN_OR_RETURN(const Json actual, declarer.Read());
+  const Json filled = {{"vhosts", FillUnset("vhosts", "metadata", definitions, actual)},
+                       {"users", FillUnset("users", "limits", definitions, actual)}};
+  MAINSTAY_RETURN_IF_ERROR(declarer.Import(filled).status());  // what it refuses differs below
+  MAINSTAY_ASSIGN_OR_RETURN(const UpkeepReport report, RestoreDefinitions(&declarer, definitions, own_user));
   std::string sentence =
       absl::StrCat("created ", report.done.size(), " of ", report.declared, " objects from ", fetched->name);
-  const size_t kept = std::erase_if(report.drift, [](const Drift& d) { return !d.repairable; });
-  if (kept > 0) absl::StrAppend(&sentence, "; ", kept, " existed with other settings and were kept");
-  if (report.drift.empty()) return RestoreRecord{RestoreRecord::kDone, sentence};
-  absl::StrAppend(&sentence, "; the broker refused ", report.drift.size(), ", such as ",
-                  report.drift.front().ToString());
-  return RestoreRecord{RestoreRecord::kIncomplete, sentence};
+  std::vector<std::string> refused, kept;
+  for (const Drift& d : report.drift)
+    (d.repairable ? refused : kept).push_back(d.repairable ? d.ToString() : d.object);
+  std::reverse(kept.begin(), kept.end());  // users last: their hashes always differ
+  if (!refused.empty()) absl::StrAppend(&sentence, "; the broker refused: ", FirstOf(refused));
+  if (!kept.empty()) absl::StrAppend(&sentence, "; kept with other settings: ", FirstOf(kept));
+  return RestoreRecord{refused.empty() ? RestoreRecord::kDone : RestoreRecord::kIncomplete, sentence};
 }
 
 // Each step may take minutes, in which another leader may finish. Its record must stand.
@@ -74,12 +106,12 @@ absl::StatusOr<RestoreRecord> AttemptRestore(erlang::Caller* caller, const std::
                                              const InitialRestore& restore) {
   const absl::StatusOr<FetchedBackup> fetched = restore.fetch();
   if (absl::IsCancelled(fetched.status())) return fetched.status();
-  MAINSTAY_ASSIGN_OR_RETURN(RestoreRecord record, ReadRecord(caller, cluster_id));
+  MAINSTAY_ASSIGN_OR_RETURN(RestoreRecord record, ReadRestoreRecord(caller, cluster_id));
   if (!record.unfinished()) return record;
   const absl::StatusOr<RestoreRecord> imported = ImportBackup(caller, fetched, restore.own_user);
   const RestoreRecord next =
       imported.value_or(RestoreRecord{RestoreRecord::kFailed, RecordText(imported.status().message())});
-  MAINSTAY_ASSIGN_OR_RETURN(record, ReadRecord(caller, cluster_id));
+  MAINSTAY_ASSIGN_OR_RETURN(record, ReadRestoreRecord(caller, cluster_id));
   if (!record.unfinished() || record == next) return record;
   return WriteRecord(caller, cluster_id, next);
 }
@@ -97,11 +129,18 @@ RestoreRecord DecodeRestoreRecord(absl::string_view text, absl::string_view clus
   return {};
 }
 
+absl::StatusOr<RestoreRecord> ReadRestoreRecord(erlang::Caller* caller, const std::string& cluster_id) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Term value, caller->Call("rabbit_runtime_parameters", "value_global",
+                                                           {Term::Atom(kRestoreParameter)}, kReadDeadline));
+  return value.kind() == Term::Kind::kBinary ? DecodeRestoreRecord(value.text(), cluster_id)
+                                             : RestoreRecord();
+}
+
 absl::StatusOr<RestoreRecord> AdvanceRestore(erlang::Caller* caller, const InitialRestore& restore) {
   const absl::Status noted = ReadFile(restore.note_file, kMaxRecordText).status();
   if (!noted.ok() && !absl::IsNotFound(noted)) return noted;
   MAINSTAY_ASSIGN_OR_RETURN(const std::string cluster_id, Control(caller, restore.node).ClusterId());
-  MAINSTAY_ASSIGN_OR_RETURN(RestoreRecord record, ReadRecord(caller, cluster_id));
+  MAINSTAY_ASSIGN_OR_RETURN(RestoreRecord record, ReadRestoreRecord(caller, cluster_id));
   if (record.state == RestoreRecord::kNone && noted.ok()) {
     MAINSTAY_ASSIGN_OR_RETURN(record, WriteRecord(caller, cluster_id, {RestoreRecord::kPending, ""}));
   }

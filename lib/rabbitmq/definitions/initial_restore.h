@@ -42,6 +42,8 @@ struct InitialRestore {
   std::string own_user;                                  // is not imported
   std::function<absl::StatusOr<FetchedBackup>()> fetch;  // empty: this member does not import now
 };
+absl::StatusOr<RestoreRecord> ReadRestoreRecord(erlang::Caller* caller, const std::string& cluster_id);
+
 // Takes the next step, if there is one. An import that fails is recorded, and is no error.
 absl::StatusOr<RestoreRecord> AdvanceRestore(erlang::Caller* caller, const InitialRestore& restore);
 

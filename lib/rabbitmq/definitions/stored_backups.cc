@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -21,6 +22,7 @@ namespace mainstay::rabbitmq {
 namespace {
 
 constexpr size_t kIdLength = 16;
+constexpr char kRestoredMark[] = "restored-";
 constexpr size_t kMaxNamed = 5;       // archives in a message
 constexpr size_t kMaxExpired = 1000;  // at a time, so that a shorter retention delays no backup
 constexpr Duration kTransferTimeout = std::chrono::minutes(1);
@@ -33,6 +35,23 @@ bool IsArchiveId(absl::string_view id) {
 
 std::string FolderOf(const ArchiveName& archive) {
   return absl::StrCat(archive.cluster, "/definitions/", archive.id, archive.id.empty() ? "" : "/");
+}
+
+// `last`: by archive. One that went on after another was restored is the original of a copy, and stays.
+absl::Status DropReplaced(store::ObjectStore* store, const std::vector<StoredBackup>& all,
+                          std::map<std::string, StoredBackup>* last) {
+  int64_t restored_ms = 0;
+  for (const auto& [id, stored] : *last) {
+    const std::string prefix = FolderOf(stored.archive) + kRestoredMark;
+    MAINSTAY_ASSIGN_OR_RETURN(const auto marks, store->List({prefix, "", 1}, RequestDeadline()));
+    if (int64_t ms = 0;
+        !marks.empty() && absl::SimpleAtoi(absl::StripPrefix(marks.front().name, prefix), &ms))
+      restored_ms = std::max(restored_ms, std::min(ms, stored.unix_ms));
+  }
+  std::map<std::string, int64_t> ended_ms;
+  for (const StoredBackup& stored : all) ended_ms[stored.archive.id] = stored.unix_ms;
+  std::erase_if(*last, [&](const auto& one) { return ended_ms[one.first] < restored_ms; });
+  return absl::OkStatus();
 }
 
 absl::Status SeveralArchives(const std::map<std::string, StoredBackup>& last) {
@@ -117,6 +136,11 @@ absl::StatusOr<StoredBackup> StoreBackup(store::ObjectStore* store, const Archiv
   return out;
 }
 
+absl::Status MarkRestored(store::ObjectStore* store, const ArchiveName& archive, int64_t unix_ms) {
+  return store->PutNew(absl::StrCat(FolderOf(archive), kRestoredMark, unix_ms), store::Content::OfText(""),
+                       RequestDeadline());
+}
+
 absl::Status ExpireStored(store::ObjectStore* store, const ArchiveName& archive, int64_t horizon_ms) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<StoredBackup> all, ListStored(store, archive));
   for (size_t i = 0; i < kMaxExpired && i + 1 < all.size() && all[i + 1].unix_ms <= horizon_ms; ++i)
@@ -139,6 +163,7 @@ absl::StatusOr<StoredBackup> ChooseStored(store::ObjectStore* store, const Archi
   if (last.empty())
     return absl::NotFoundError(absl::StrCat("the oldest backup of ", archive.ToString(), " is of ",
                                             FormatUtcMillis(oldest), "; give that time or a later one"));
+  if (last.size() > 1) MAINSTAY_RETURN_IF_ERROR(DropReplaced(store, all, &last));
   if (last.size() > 1) return SeveralArchives(last);
   return last.begin()->second;
 }

@@ -1,6 +1,7 @@
 // Backups of RabbitMQ's definitions on a storage: the files of backups.h, compressed and perhaps encrypted.
 //
 //   CLUSTER/definitions/ARCHIVE/definitions-20261226T205144.026Z.json.zst[.age]
+//   CLUSTER/definitions/ARCHIVE/restored-UNIX_MS      empty; only if the cluster began with a backup
 //
 // A cluster writes and deletes only in its own archive. So neither a copy nor an empty successor of the same
 // name can expire its backups, or put newer ones on top of them.
@@ -47,11 +48,14 @@ absl::StatusOr<std::vector<StoredBackup>> ListStored(store::ObjectStore* store, 
 absl::StatusOr<StoredBackup> StoreBackup(store::ObjectStore* store, const ArchiveName& archive,
                                          const Json& definitions, int64_t unix_ms,
                                          const std::vector<std::string>& recipients);
+// Says that the archive replaces those that had ended by then: its user chose among them.
+absl::Status MarkRestored(store::ObjectStore* store, const ArchiveName& archive, int64_t unix_ms);
+
 // Deletes what no restore to `horizon_ms` or later needs. The newest backup is always needed.
 absl::Status ExpireStored(store::ObjectStore* store, const ArchiveName& archive, int64_t horizon_ms);
 
 // The last backup up to `time_ms` (0: the newest). kNotFound: there is none. kInvalidArgument: several
-// archives have one; the newest of these may be that of an empty cluster, so the user has to choose.
+// archives that none replaces have one; the newest of these may be that of an empty cluster, so the user has to choose.
 absl::StatusOr<StoredBackup> ChooseStored(store::ObjectStore* store, const ArchiveName& archive,
                                           int64_t time_ms);
 // The backup's text. `store` must decrypt (lib/backup/decrypting_store.h).

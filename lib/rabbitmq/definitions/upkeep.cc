@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include <set>
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/result.h"
@@ -52,11 +53,10 @@ absl::StatusOr<Inspection> InspectBroker(Declarer* declarer, const Topology& top
 // Describes the differences of `before` that are gone in `after`.
 std::vector<std::string> Done(const std::vector<Drift>& before, const std::vector<Drift>& after) {
   std::vector<std::string> out;
-  for (const Drift& d : before) {
-    const bool left =
-        std::any_of(after.begin(), after.end(), [&](const Drift& a) { return a.object == d.object; });
-    if (!left) out.push_back(absl::StrCat(d.ToString(), ": repaired"));
-  }
+  std::set<std::string> left;
+  for (const Drift& d : after) left.insert(d.object);
+  for (const Drift& d : before)
+    if (!left.contains(d.object)) out.push_back(absl::StrCat(d.ToString(), ": repaired"));
   return out;
 }
 

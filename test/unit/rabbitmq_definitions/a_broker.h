@@ -40,6 +40,7 @@ class Broker : public erlang::Caller {
         return absl::ResourceExhaustedError("the answer is too long");
       else if (function == kind.list)
         return ToTerm(definitions.value(kind.key, Json::array()));
+    if (call == "rabbit_exchange:info_all") return Term::List({});
     if (call == "rabbit_misc:version") return Term::Binary("3.10.8");
     if (call == "rabbit_definitions:import_raw") return Import(Json::parse(arguments[0].text()));
     if (call == "rabbit_connection_tracking:count_tracked_items_in")

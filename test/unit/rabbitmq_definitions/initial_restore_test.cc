@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <filesystem>
 
+#include "absl/strings/str_replace.h"
 #include "lib/base/file.h"
 #include "lib/base/random.h"
 #include "test/unit/rabbitmq_definitions/a_broker.h"
@@ -65,6 +66,18 @@ TEST_F(FirstRestore, AFormerLeaderImportsNothingLate) {
   };
   EXPECT_EQ(Advance(), RestoreRecord::kDone);
   EXPECT_TRUE(broker_.definitions.empty());
+}
+
+TEST_F(FirstRestore, FillsInWhatTheNewClusterLeftUnset) {
+  broker_.definitions = Json::parse(R"({"users": [{"name": "admin", "password_hash": "new", "limits": {}}],
+      "vhosts": [{"name": "/", "metadata": {"default_queue_type": "classic", "description": "new"}}]})");
+  Json expected = broker_.definitions;
+  expected["users"][0]["limits"]["max-channels"] = 5;
+  expected["vhosts"][0]["metadata"]["default_queue_type"] = "quorum";
+  stored_->text = absl::StrReplaceAll(expected.dump(), {{"new", "old"}});
+  EXPECT_EQ(Advance(), RestoreRecord::kDone);
+  EXPECT_EQ(broker_.definitions, expected);
+  EXPECT_THAT(broker_.global, testing::EndsWith("other settings: vhost /, user admin"));
 }
 
 TEST_F(FirstRestore, NamesWhatTheBrokerRefused) {

@@ -8,6 +8,7 @@
 #include "lib/base/file.h"
 #include "lib/base/random.h"
 #include "lib/rabbitmq/definitions/backups.h"
+#include "lib/rabbitmq/definitions/definitions.h"
 #include "test/unit/backup/test_keys.h"
 
 namespace mainstay::rabbitmq {
@@ -66,6 +67,19 @@ TEST_F(StoredBackups, NeitherACopyNorASuccessorBuriesThem) {
   EXPECT_EQ(ChooseStored(Open().get(), ParseArchiveName(own_.ToString()).value(), 0).value().unix_ms, 20);
 }
 
+TEST_F(StoredBackups, ARestoredClusterReplacesThoseThatHadEnded) {
+  const ArchiveName next{"shop", ArchiveId("two", "db")};
+  Put(own_, 10);
+  ASSERT_TRUE(MarkRestored(Open().get(), next, 20).ok());
+  EXPECT_EQ(ChooseStored(Open().get(), any_, 0).value().unix_ms, 10);
+  Put(next, 20);
+  EXPECT_EQ(ChooseStored(Open().get(), any_, 0).value().unix_ms, 20);
+  EXPECT_EQ(ChooseStored(Open().get(), any_, 19).value().unix_ms, 10);
+  Put(own_, 30);  // so the other is a copy
+  for (const int time : {0, 25})
+    EXPECT_TRUE(absl::IsInvalidArgument(ChooseStored(Open().get(), any_, time).status()));
+}
+
 TEST_F(StoredBackups, AnEncryptedOneNeedsTheKey) {
   const StoredBackup stored = Put(own_, 10, {backup::kPublic});
   EXPECT_THAT(FetchStored(Open().get(), stored).status().ToString(), testing::HasSubstr("restore.identity"));
@@ -80,6 +94,17 @@ TEST_F(StoredBackups, ATruncatedOneIsRefused) {
     ASSERT_TRUE(AtomicWriteFile(path, whole.substr(0, size)).ok());
     EXPECT_TRUE(absl::IsDataLoss(FetchStored(Open().get(), stored).status())) << size;
   }
+}
+
+TEST(BackupText, AnImportGivesQueuesTheirFormerType) {
+  const Json backup = Json::parse(BackupText(Json::parse(R"({
+      "vhosts": [{"name": "/", "metadata": {"default_queue_type": "quorum"}}],
+      "parameters": [{"vhost": "/", "component": "shovel", "name": "move", "value": {"src-queue": "old"}}],
+      "queues": [{"vhost": "/", "name": "old", "type": "classic", "arguments": {}}]})")));
+  const std::vector<Json> parts = SplitDefinitions(backup, 1 << 20);
+  ASSERT_EQ(parts.size(), 2U);
+  EXPECT_EQ(TextOf(parts[0].at("queues")[0]["arguments"], "x-queue-type"), "classic");
+  EXPECT_EQ(parts[1].at("parameters"), backup["parameters"]);
 }
 
 TEST_F(StoredBackups, Names) {
