@@ -18,7 +18,8 @@ void AddStorage(Grammar* app, CommandLine* p) {
 
 void AddIdentity(Grammar* app, CommandLine* p) {
   app->Add("--identity", &p->backup.identity,
-           "file with the private key of an encrypted archive; restore.identity by default");
+           "file with the private key of an encrypted archive, or - for standard input; restore.identity by "
+           "default");
 }
 
 // `backup`, `backup list` and `restore` run next to a member, or from anywhere through a coordinator.

@@ -2,6 +2,7 @@
 
 #include <openssl/err.h>
 #include <openssl/evp.h>
+#include <unistd.h>
 
 #include <cstdint>
 #include <memory>
@@ -9,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "lib/base/file.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
@@ -141,7 +143,9 @@ absl::StatusOr<std::vector<AgeIdentity>> ParseIdentities(absl::string_view text)
 }
 
 absl::StatusOr<std::vector<AgeIdentity>> ReadIdentities(const std::string& path) {
-  const absl::StatusOr<std::string> text = ReadSecretFile(path, kMaxIdentities);
+  const absl::StatusOr<std::string> text = path == "-"
+                                               ? ReadHead(STDIN_FILENO, "standard input", kMaxIdentities)
+                                               : ReadSecretFile(path, kMaxIdentities);
   if (!text.ok()) return absl::FailedPreconditionError(text.status().message());
   absl::StatusOr<std::vector<AgeIdentity>> out = ParseIdentities(*text);
   if (out.ok()) return out;

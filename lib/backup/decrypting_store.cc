@@ -52,10 +52,11 @@ absl::Status DecryptingStore::Get(const std::string& name, const store::Range& r
   if (range.offset != 0 || range.length != UINT64_MAX)
     return absl::InvalidArgumentError("an encrypted object can only be read whole");
   if (identities_.empty()) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        name,
-        " is encrypted; name the file with a private key of backup.recipients: --identity FILE, or "
-        "restore.identity in the configuration"));
+    return absl::FailedPreconditionError(
+        absl::StrCat(name,
+                     " is encrypted; name the file with a private key of backup.recipients: --identity FILE "
+                     "(- is standard input), or "
+                     "restore.identity in the configuration (the chart's restore.identitySecret)"));
   }
   Decryptor plain(identities_, sink);
   MAINSTAY_RETURN_IF_ERROR(inner_->Get(

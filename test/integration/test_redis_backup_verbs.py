@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 import time
 
-from archive_case import PUBLIC, as_user
+from archive_case import PRIVATE, PUBLIC, as_user
 from base import main
 from coordinator_case import ClusterWithCoordinators
 from redis_archive import LoneServer, RecordingCluster, to_text, to_time
@@ -161,7 +161,8 @@ class Encrypted(RecordingCase):
         c.drill(*key)
         self.assertEqual(self.cluster(1, name="next", overrides=c.as_source(identity=key[1])).start().common_digest(), before)
         c.primary().call("FLUSHALL")
-        c.restore_in_place(when, *key)
+        piped = c.ready().archive_argv("restore", "--in-place", "--time", to_text(when), "--yes", "--identity", "-")
+        subprocess.run(piped, input=PRIVATE, text=True, env=c.environment(), timeout=120, check=True)
         self.assertEqual(c.common_digest(), before)
 
     def test_by_hand(self):

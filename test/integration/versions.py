@@ -97,7 +97,7 @@ SERVERS = {
     "valkey": Server("valkey-server", ("7.2", "8.0", "8.1", "9.0", "9.1"), valkey, ("valkey", "redis_upgrade", *REDIS_BACKUPS),
                      ("engine_redis", "redis_metrics", "sentinel"), ("valkey", "Valkey.test_kill_server", "Valkey.test_switchovers")),
     "rabbitmq": Server("rabbitmq-server", ("3.10", "3.12", "3.13", "4.0", "4.1", "4.2", "4.3"), rabbitmq,
-                       ("rabbit_agents", "rabbit_khepri", "rabbit_upgrade", "alerts_rabbitmq"),
+                       ("rabbit_agents", "rabbit_khepri", "rabbit_upgrade", "rabbit_backup", "alerts_rabbitmq"),
                        ("rabbit_control", "rabbit_probe", "rabbit_definitions", "rabbit_agent", "dashboards_rabbitmq"),
                        ("rabbit_agents", "Agents.test_01_bootstrapped_once", "Agents.test_02_an_agents_end_stops_no_broker"), "3.10"),
     # Its API server alone: what it says to every object of the charts. The newest runs the test bed.
