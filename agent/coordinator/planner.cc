@@ -98,11 +98,16 @@ bool Planner::FindSame(const ClusterPlans& plans, const ClusterKey& key, const P
 void Planner::Change(const ClusterKey& key, const PlanRequest& ask, const Done<PlanStatus>& done) {
   if (absl::Status status = coordinator::CheckMeta(ask.meta); !status.ok()) return done(status);
   if (absl::Status status = MayChange(); !status.ok()) return done(status);
-  WithRecord(key, [this, key, ask, done](const absl::Status& status) {
+  const bool recorded = !ask.meta.dry_run() &&
+                        (ask.verb == rpc::AdminVerb::kSwitchover || ask.verb == rpc::AdminVerb::kRestart ||
+                         ask.verb == rpc::AdminVerb::kPrepareRestore);
+  // A reinstall or a new label gives the record another version, which would look like a takeover.
+  if (ClusterPlans& plans = clusters_[key];
+      recorded && plans.running == nullptr && !plans.planned && !plans.writing)
+    plans.read = false;
+  WithRecord(key, [this, key, ask, done, recorded](const absl::Status& status) {
     // Plans that are not recorded can run even if the record is unreachable.
-    const bool recorded = ask.verb == rpc::AdminVerb::kSwitchover || ask.verb == rpc::AdminVerb::kRestart ||
-                          ask.verb == rpc::AdminVerb::kPrepareRestore;
-    if (!status.ok() && recorded && !ask.meta.dry_run()) return done(status);
+    if (!status.ok() && recorded) return done(status);
     Begin(key, ask, done);
   });
 }

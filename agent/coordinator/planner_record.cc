@@ -50,6 +50,10 @@ void Planner::OnRecord(const ClusterKey& key, absl::StatusOr<PlanRecord> record)
     plans.ended.clear();
     plans.planned.reset();
     for (v1::Plan& plan : record->plans) {
+      // One that failed because it could not be recorded must not resume.
+      for (const v1::Plan& known : unrecorded)
+        if (known.id() == plan.id() && known.state() == v1::STEP_STATE_FAILED && !HasEnded(plan.state()))
+          plan = known;
       if (HasEnded(plan.state())) {
         plans.ended.push_back(std::move(plan));
       } else if (coordinator::WaitsForItsTime(plan)) {

@@ -2,6 +2,7 @@
 """The coordinator over a real cluster: what it shows, what it does, and what is left when it is killed."""
 import json
 import os
+import shutil
 import ssl
 import subprocess
 import time
@@ -71,6 +72,14 @@ class Verbs(CoordinatorCase):
         self.assertTrue(load.wait_acked(target.name, since, 3, BOUND), self.c.describe())
         self.outage(load, since)
         self.finish(load)
+
+    def test_a_switchover_after_the_record_of_plans_was_deleted(self):
+        """As by a reinstall of the cluster."""
+        self.c.ask("switchover", self.standby().name)
+        self.c.wait_ready(BOUND)
+        shutil.rmtree(os.path.join(self.c.lock_dir, "plan"))
+        target = self.standby()
+        self.assertIn(f"{target.name} is primary now", self.c.ask("switchover", target.name).stdout)
 
     def test_pause_fence_reload_and_reinitialize(self):
         load, target = self.start_load(), self.standby()
