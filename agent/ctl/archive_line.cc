@@ -19,6 +19,7 @@ std::string From(const google::protobuf::Timestamp& t) { return FormatUtcSeconds
 std::string Range(const v1::Archive& a, int64_t now) {
   if (a.snapshots_only() && a.has_newest_backup())
     return absl::StrCat(rpc::kSnapshotsOnly, "; the newest is ", a.newest_backup().id());
+  if (a.snapshots_only()) return absl::StrCat(rpc::kSnapshotsOnly, "; none has been seen yet");
   if (!a.has_restorable_from()) {
     if (a.gap().has_from()) return "earlier times can be restored";
     return a.id().empty() ? "not known yet what can be restored"
@@ -64,6 +65,9 @@ std::string ArchiveLines(const Cluster& cluster, bool wide) {
       a->where(), ": ", Range(*a, cluster.best->time().seconds()), a->has_gap() ? Gap(a->gap()) : "",
       a->has_drill() ? Proven(a->drill()) : "", a->backing_up() ? "; a base backup is being made" : "");
   std::string out = absl::StrCat("Archive     ", Wrap(Printable(text), 12), "\n");
+  // Until a base backup ends the gap, a warning has the reason.
+  if (a->gap().has_to() && !a->gap().reason().empty())
+    absl::StrAppend(&out, "Gap         ", Wrap(Printable(a->gap().reason()), 12), "\n");
   if (!wide) return out;
   const v1::BaseBackup& b = a->newest_backup();
   const std::string more = absl::StrCat(

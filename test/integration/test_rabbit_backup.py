@@ -37,9 +37,10 @@ class Backup(unittest.TestCase):
         self.addCleanup(scratch.close)
         self.new = RabbitAgents(scratch, term_wait=0)
         self.addCleanup(self.new.close)
-        self.new.servers.plugins.append("rabbitmq_shovel")
         self.old = Beside(self.new.servers, name="old", number=4)
         self.addCleanup(self.old.close)
+        for pod in (self.old, *self.new.pods):
+            pod.overrides["rabbitmq/plugins"] = ["rabbitmq_shovel"]
         self.storage = os.path.join(self.old.home, "storage")
         self.url = "file://" + self.storage
         self.key = self.old.write("key", subprocess.check_output(["age-keygen"], text=True, stderr=subprocess.DEVNULL), 0o600)

@@ -155,7 +155,9 @@ absl::Status RedisDrill::Run(const std::map<std::string, std::string>& parameter
     return absl::DataLossError(absl::StrCat("the restored data have ", result->keys,
                                             " keys, and the primary had ", cut.mark->counts.keys));
   for (const backup::DrillCheck& check : options_.checks) {
-    MAINSTAY_RETURN_IF_ERROR(Check(check));
+    if (const absl::Status held = Check(check); !held.ok())
+      return absl::Status(held.code(), absl::StrCat(held.message(), " (in the data of ",
+                                                    FormatUtcMillis(plan.time_ms()), ")"));
     ++result->checks;
   }
   return absl::OkStatus();

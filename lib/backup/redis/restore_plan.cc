@@ -78,7 +78,10 @@ std::string ClusterNames(const Catalog& catalog, const std::set<std::string>& ex
   for (const History& history : Histories(catalog))
     if (!history.windows.empty() && !except.contains(history.origin().system_id))
       until[history.origin().system_id] = history.windows.back().to_ms();
-  return absl::StrJoin(until, ", ", [&](std::string* out, const auto& one) {
+  std::vector<std::pair<std::string, int64_t>> newest_first(until.begin(), until.end());
+  std::sort(newest_first.begin(), newest_first.end(),
+            [](const auto& a, const auto& b) { return a.second > b.second; });
+  return absl::StrJoin(newest_first, ", ", [&](std::string* out, const auto& one) {
     absl::StrAppend(out, catalog.root.substr(0, catalog.root.find('/') + 1), one.first, " (until ",
                     FormatUtcSeconds(one.second), ")");
   });
