@@ -4,6 +4,16 @@
 #include <utility>
 
 namespace mainstay::agent {
+namespace {
+
+bool RestoredAfter(const election::Record& record, election::Epoch epoch) {
+  return std::any_of(record.history.begin(), record.history.end(),
+                     [epoch](const election::HistoryEntry& term) {
+                       return term.epoch > epoch && term.reason == "restore.term";
+                     });
+}
+
+}  // namespace
 
 void Losses::Add(rpc::LossView loss) {
   (loss.found == "takeover" ? view_.takeovers : view_.rejoins) += 1;
@@ -35,8 +45,10 @@ void Losses::Observe(const election::State& state, MonoTime now, int64_t unix_ms
   term_.handed_over = r.release.released && r.release.complete;
   for (const election::Peer& p : state.peers) {
     // A position counts only if its member reported it as primary of this term.
-    if (p.report.name == term_.holder && p.report.leads && p.report.record_epoch == r.epoch)
-      term_.reported = std::max(term_.reported, p.report.position.offset);
+    if (p.report.name != term_.holder || !p.report.leads || p.report.record_epoch != r.epoch) continue;
+    // A restore's term begins before the data are swapped, so its position steps back.
+    const uint64_t offset = p.report.position.offset;
+    if (offset > term_.reported || (offset != 0 && RestoredAfter(r, r.epoch - 1))) term_.reported = offset;
   }
   if (term_.handed_over) term_.reported = r.release.final.offset;
   if (state.db.streaming_from == term_.holder && state.db.streaming_epoch == r.epoch &&
@@ -52,12 +64,7 @@ void Losses::Rejoined(const election::State& state, const engine::Details& detai
     if (l.number <= rejoins_reported_) continue;
     rejoins_reported_ = l.number;
     // An administrator gave up these data by a restore in place.
-    const auto restored = [&l](const election::HistoryEntry& term) {
-      return term.epoch > l.epoch && term.reason == "restore.term";
-    };
-    if (!l.bytes && l.epoch != 0 && state.view != nullptr &&
-        std::any_of(state.view->history.begin(), state.view->history.end(), restored))
-      continue;
+    if (!l.bytes && l.epoch != 0 && state.view != nullptr && RestoredAfter(*state.view, l.epoch)) continue;
     rpc::LossView out;
     out.found = "rejoin";
     out.unix_ms = l.found_ms;

@@ -73,6 +73,15 @@ TEST_F(LossesTest, WithEverythingThatWasReportedTheSizeIsNotKnown) {
   EXPECT_EQ(losses_.view().bytes_unknown, 1u);
 }
 
+TEST_F(LossesTest, WhatARestoreGaveUpIsNoLossOfTheNextFailover) {
+  record_.history.push_back({.epoch = 6, .holder = "a", .reason = "restore.term"});
+  Observe();
+  state_.peers[0].report.position.offset = 300;
+  Observe();
+  Open(280);
+  EXPECT_EQ(losses_.TakeNew().at(0).bytes, 20u);
+}
+
 TEST_F(LossesTest, NothingAfterAHandover) {
   record_.release.released = record_.release.complete = true;
   record_.release.final.offset = 5000;
