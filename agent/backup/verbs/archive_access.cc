@@ -1,6 +1,7 @@
 #include "agent/backup/verbs/archive_access.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <ostream>
 
@@ -79,13 +80,17 @@ absl::StatusOr<Archive> OpenArchive(const BackupFlags& flags, const CommonFlags&
   }
   const bool usual = flags.identity.empty() && out.config;
   MAINSTAY_RETURN_IF_ERROR(OpenStorage(usual ? out.config->restore.identity : flags.identity, &out));
-  if (out.config && (needs_config || flags.cluster.empty())) {
+  if (out.config && (needs_config || out.cluster == out.config->cluster)) {
     out.of_redis = out.config->engine->has_stream;
     return out;
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const auto found, out.store->List({backup::redis::RootOf(out.cluster), "", 1},
-                                                              backup::kNoDeadlineOfItsOwn));
-  out.of_redis = !backup::IsId(out.id) && (!found.empty() || !flags.parameters.empty());
+  const auto found =
+      out.store->List({backup::redis::RootOf(out.cluster), "", 1}, backup::kNoDeadlineOfItsOwn);
+  if (!found.ok()) {
+    if (geteuid() != 0) MAINSTAY_RETURN_IF_ERROR(CheckUserOfDrill(out));  // names the user who may read it
+    return found.status();
+  }
+  out.of_redis = !backup::IsId(out.id) && (!found->empty() || !flags.parameters.empty());
   return out;
 }
 
