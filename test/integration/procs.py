@@ -251,7 +251,12 @@ for path in shared:
     except OSError: pass
 for line in reversed(open("/proc/self/mounts").readlines()):  # disks of disks.py
     if line.split()[1].startswith(where + "/"): libc.umount2(line.split()[1].encode(), 2)
-if not keep: shutil.rmtree(where, ignore_errors=True)
+if not keep:  # side by side: a disk may take a millisecond for each file, and a suite of restores leaves tens of thousands
+    import concurrent.futures
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        for root, dirs, _ in os.walk(where):
+            if not dirs: pool.submit(shutil.rmtree, root, ignore_errors=True)
+    shutil.rmtree(where, ignore_errors=True)
 """
 
 
