@@ -49,6 +49,8 @@ struct EngineRequest {
   bool restored = false;      // kReopen: with the data that were prepared (AdminKind::kRestore)
   std::vector<Member> peers;  // kPromote, kReopen, kSetSync: the members, for names and slots
   PersistentState memory;     // kFreeze, kRemember, kPromote, kReopen: made durable before anything else
+  Site site;                  // what the holder's database shows to the other site
+  bool discard = false;       // kFollowSource
 };
 
 struct SendFreeze {
@@ -80,7 +82,7 @@ struct Notify {
 };
 
 // The role shown to clients (labels, endpoints, probes).
-enum class Role : uint8_t { kUnknown, kReplica, kPrimary, kFenced };
+enum class Role : uint8_t { kUnknown, kReplica, kPrimary, kFenced, kStandbyLeader };
 struct Publish {
   Role role = Role::kUnknown;
   Epoch epoch = 0;

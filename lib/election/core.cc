@@ -41,6 +41,7 @@ MonoTime Wake(const State& s, MonoTime now) {
     Earliest(now, s.next_renew, &wake);
     Earliest(now, GiveUpAt(s), &wake);
     if (s.probation) Earliest(now, s.probation->until, &wake);
+    if (s.standby_leader) Earliest(now, s.standby_leader->next_attempt, &wake);
     return wake;
   }
   Earliest(now, s.promised_until, &wake);
@@ -116,6 +117,7 @@ PeerReport Describe(const State& s, MonoTime now) {
   p.record_age = now - s.seen_at;
   p.stream_age = now - StreamAt(s);
   p.node_silent = NodeIsSilent(s);
+  p.site_since = s.saved.site.since;
   return p;
 }
 

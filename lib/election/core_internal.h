@@ -70,6 +70,7 @@ bool Contains(const std::vector<Name>& names, const Name& name);
 void SetPhase(Context& c, Phase phase);  // also begins and ends the phases' parts of the state
 void SendRead(Context& c);
 Record NextRecord(const Context& c);  // the view with renewal + 1 and the members as last reported
+Record NewTerm(Context& c, Epoch epoch);  // NextRecord under that epoch, without voters
 void Write(Context& c, Record next, Purpose purpose);
 // Enters kAcquiring with the write of `next`. `in_place`: see Opening.
 void Acquire(Context& c, Record next, bool in_place);
@@ -137,10 +138,23 @@ void AskToFreeze(Context& c, const Name& name);
 void StartAttempt(Context& c, Cause cause);
 Record AcquiredRecord(const Context& c);
 
+// ---- an outside source (source_proof.cc, rows_source.cc), rules X1-X3 ----
+
+// Why the pending request must be refused; "" if it may go on.
+std::string RefusePromotion(const State& s, const SourceFindings& f);
+std::string RefuseDemotion(const Context& c, const SourceFindings& f);
+bool TokenIsForUs(const Site& own, const SourceReport& source);
+std::string LastWrite(const SourceFindings& f);
+Site FirstSite(const State& s);  // of a cluster that begins as a follower, under the attempt's epoch
+Site ShownSite(const State& s);
+std::string DemotionWaitsFor(const State& s);  // "": nothing, or no demotion is under way
+void IngestSourceDone(Context& c, const EngineDone& e, const EngineRequest& op);
+
 // ---- rows ----
 // The pending durability request is in the record, so any primary will apply it.
 bool DurabilityRecorded(const State& s);
 bool Dead(const State& s);        // the local database is known to be down
+bool MayBeOpen(const State& s);
 bool MayWrite(const Context& c);  // a write to the lock is allowed now (R2)
 bool PassedRecentProbe(
     const Context& c);  // a primary passed a recent probe; true in other phases and while paused

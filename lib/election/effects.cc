@@ -23,6 +23,8 @@ void SetPhase(Context& c, Phase phase) {
   KeepDuring(In(Phase::kHandover), phase, &s.handover);
   KeepDuring(kDemotionPhases, phase, &s.demotion);
   if ((kProbationPhases & In(phase)) == 0) s.probation.reset();
+  if (phase != Phase::kPrimary) s.standby_leader.reset();
+  if ((kActing & In(phase)) == 0) s.next_site.reset();
 }
 
 void Retry(Context& c, MonoTime* at, int failures, Duration at_most) {
@@ -83,6 +85,18 @@ Record NextRecord(const Context& c) {
   return r;
 }
 
+Record NewTerm(Context& c, Epoch epoch) {
+  Record r = NextRecord(c);
+  r.epoch = epoch;
+  r.voters.clear();
+  r.freeze = 0;
+  r.history.push_back(HistoryEntry{r.epoch, r.holder_name, c.s.last_reason, 0});
+  if (r.history.size() > kMaxHistory) r.history.erase(r.history.begin());
+  c.s.memory.max_epoch = std::max(c.s.memory.max_epoch, epoch);
+  c.facts = "epoch " + std::to_string(epoch);
+  return r;
+}
+
 void Write(Context& c, Record next, Purpose purpose) {
   State& s = c.s;
   if (s.view != nullptr) {
@@ -113,6 +127,7 @@ void Acquire(Context& c, Record next, bool in_place) {
 void StartEngine(Context& c, EngineRequest op) {
   op.id = c.s.next_id++;
   op.memory = c.s.memory;
+  op.site = ShownSite(c.s);
   c.s.engine = op;
   c.out.push_back(std::move(op));
 }
@@ -139,6 +154,7 @@ void Remember(Context& c, const Record& r) {
   m.record_change = r.change;
   m.durability = r.durability;
   m.durability_asked = r.durability_asked;
+  m.site = r.site;
   if (!r.cluster_id.empty()) m.cluster_id = r.cluster_id;
   m.known.clear();
   for (const Member& member : r.members) Insert(&m.known, member.name);

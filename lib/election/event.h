@@ -67,6 +67,39 @@ struct SyncNames {
   int32_t k = 0;
   friend bool operator==(const SyncNames&, const SyncNames&) = default;
 };
+enum class SourceState : uint8_t {
+  kUnreachable,  // or none is configured
+  kRefusing,     // a server runs there but cannot be asked, or it is of another cluster
+  kClosed,       // a replica
+  kWritable,
+};
+
+// What the outside source last answered.
+struct SourceReport {
+  SourceState state = SourceState::kUnreachable;
+  bool mainstay = false;   // it is a member of another Mainstay cluster
+  Site site;               // as that cluster's holder shows it
+  uint64_t offset = 0;     // the end of its log
+  bool streaming = false;  // the local database streams from it
+  std::string problem;     // for display: why it is unreachable or refusing
+};
+
+// How the source's log and the local one compare.
+struct SourceFindings {
+  SourceReport source;
+  uint64_t own_end = 0;
+  // kAskSource:
+  bool complete = false;      // both logs are the same, to the end
+  bool ends_clean = false;    // the local log ends with a clean shutdown of the server that wrote it
+  bool follows_us = false;    // the source streams from the local database
+  int64_t last_write_ms = 0;  // Unix time of the last transaction here, for display; 0: unknown
+  std::string obstacle;       // why the engine advises against changing this cluster's role
+  // A failed kFollowSource:
+  bool diverged = false;  // the source accepts writes, and only a rewind or a clone lets these data follow it
+  uint64_t shared = 0;    // up to here both logs are known to be the same
+  bool harmless = false;  // the local log after that holds no write of a client
+};
+
 struct DbReport {
   MonoTime at;  // when the probe began
   DbState state = DbState::kUnknown;
@@ -104,6 +137,7 @@ struct DbReport {
   MonoTime stream_at;
   // Primary:
   std::vector<Standby> standbys;
+  SourceReport source;
 };
 
 // ---- operations of the engine, one at a time, in order ----
@@ -121,6 +155,10 @@ enum class EngineOp : uint8_t {
   kKill,  // ends acknowledgements at once: SIGKILL of everything, or a surer and milder equivalent
   kCheckpoint,
   kRemember,  // make `memory` durable
+  // In a cluster that follows a source:
+  kLeadStandbys,  // run as a standby that the other members may follow under `epoch`, and show `site`
+  kFollowSource,  // stream from the source; with `discard`, rewind or clone first if need be
+  kAskSource,     // compare the source's log with the local one
   kFound [[deprecated("kBootstrap")]] = kBootstrap,
 };
 struct EngineDone {
@@ -142,6 +180,7 @@ struct EngineDone {
   uint64_t to_replay = 0;
   bool complete = false;  // kStop: clean shutdown, `offset` is the end of the log
   std::string system_id;  // kBootstrap
+  SourceFindings findings;
 };
 // The shim confirmed that it will kill at `until` unless extended.
 struct FenceArmed {
@@ -168,6 +207,7 @@ struct PeerReport {
   bool lock_changed = false;  // "read the lock now": sent when the sender changed it
   bool take = false;          // "you are the best: take over"
   bool node_silent = false;   // the node of record_epoch's holder does not answer the sender
+  std::optional<Epoch> site_since;  // Site::since as the sender has stored it; absent: an older agent
 };
 // One attempt to connect to the node of NodeToProbe() has ended. Answers need only be told after a miss.
 struct NodeProbed {
@@ -234,14 +274,18 @@ enum class AdminKind : uint8_t {
   kUnfence,
   kSetDurability,
   kForget,
-  kRestore  // swap in the restored data, prepared beside the present ones
+  kRestore,  // swap in the restored data, prepared beside the present ones
+  kPromote,  // stop following the source, and accept writes
+  kDemote,   // stop accepting writes, and follow the source
 };
 struct AdminAsked {
   std::string id;  // idempotency id
   AdminKind kind = AdminKind::kPause;
   Name target;
-  bool force = false;  // kFailover: accept the loss of acknowledged writes
+  bool force = false;  // kFailover, kPromote, kDemote: accept the loss of acknowledged writes
   Durability durability = Durability::kGuarded;
+  bool source_stopped = false;  // kPromote: the administrator vouches that the source stays down
+  bool dry_run = false;         // kPromote, kDemote: only say whether it would be refused
 };
 // This member's tags changed (reload).
 struct TagsChanged {

@@ -7,6 +7,7 @@ namespace mainstay::election {
 namespace {
 
 constexpr Duration kRestorePatience = std::chrono::minutes(5);  // until restored data are open
+constexpr Duration kMoveTimeout = std::chrono::seconds(45);     // of a promotion or a demotion
 
 // A peer recently reported that it is primary.
 bool PrimarySeen(const Context& c) {
@@ -30,6 +31,12 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
     if (m->no_failover) return e.target + " is tagged no_failover";
   }
   if (e.kind == AdminKind::kRestore && !c.set().database) return "only a database can be restored in place";
+  if (e.kind == AdminKind::kRestore && s.view->site.following)
+    return "this cluster follows a source: restore there, or promote this one first";
+  if (e.kind == AdminKind::kDemote && !c.set().has_source)
+    return "there is no source to follow: set source.address on every member";
+  if (e.kind == AdminKind::kPromote && s.view->site == Site{})
+    return "this cluster has never followed a source";
   if (e.kind == AdminKind::kForget) {
     if (e.target == c.set().self.name) return "the primary cannot be forgotten: switch over first";
     if (s.view->FindMember(e.target) == nullptr) return "no member " + e.target;
@@ -117,7 +124,10 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
         answer(AdminStatus::kRefused, std::move(refusal));
         return;
       }
-      const Duration at_least = e.kind == AdminKind::kRestore ? kRestorePatience : Duration{};
+      const bool moves = e.kind == AdminKind::kPromote || e.kind == AdminKind::kDemote;
+      const Duration at_least = e.kind == AdminKind::kRestore ? kRestorePatience
+                                : moves                       ? kMoveTimeout
+                                                              : Duration{};
       s.admin = PendingAdmin{e, c.now, c.now + std::max(c.set().handover, at_least)};
       return;
     }

@@ -41,6 +41,7 @@ void IngestDb(Context& c, const DbReport& e) {
   }
   AdoptEngineTerm(s, e.term);
   if (!e.streaming_from.empty()) s.silent_follows = 0;
+  if (e.source.streaming && s.standby_leader) s.standby_leader->attempts = 0;
   const bool gone = e.state == DbState::kDead || e.state == DbState::kStopped;
   if (e.rolled_back || (gone && c.set().volatile_data)) RolledBack(c);
   if (!e.streaming_from.empty() && Present(s) && !s.frozen && !s.memory.detached &&
@@ -96,6 +97,19 @@ void Opened(Context& c, const EngineDone& e, const EngineRequest& op) {
   s.db.at = c.now;
   s.db.offset = e.offset;
   if (e.timeline != 0) s.db.timeline = e.timeline;
+}
+
+// The first kLeadStandbys of a term counts as its opening; later ones only change what the database shows.
+void LeadsStandbys(Context& c, const EngineDone& e, const EngineRequest& op) {
+  State& s = c.s;
+  if (s.phase == Phase::kOpening) {
+    Opened(c, e, op);
+    s.db.writable = false;
+    s.standby_leader.emplace();
+  }
+  if (!s.standby_leader) return;
+  s.standby_leader->shown = op.site;
+  s.applied_key = SyncKey(s.set->self.name, op.epoch, op.sync, op.peers);
 }
 
 // The freeze of release.prove.
@@ -183,15 +197,23 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       s.db.writable = false;
       s.open_epoch = 0;
       break;
+    case EngineOp::kLeadStandbys:
+      LeadsStandbys(c, e, op);
+      break;
     case EngineOp::kCheckpoint:
+    case EngineOp::kFollowSource:
+    case EngineOp::kAskSource:
       break;
     case EngineOp::kRemember:
       if (s.db.empty) AnswerFreezeWaiters(c, true, "");  // without data, saving the promise is the freeze
       break;
   }
   if (op.op == EngineOp::kFreeze || op.op == EngineOp::kRemember || op.op == EngineOp::kPromote ||
-      op.op == EngineOp::kReopen)
+      op.op == EngineOp::kReopen || op.op == EngineOp::kLeadStandbys) {
+    // A demotion waits for this news (X1).
+    if (s.saved.site.since != op.memory.site.since) c.out.push_back(Notify{});
     s.saved = op.memory;
+  }
 }
 
 }  // namespace
@@ -202,6 +224,8 @@ void IngestEngine(Context& c, const EngineDone& e) {
   const EngineRequest op = std::move(s.engine);
   s.engine = EngineRequest{};
   s.engine_done_at = c.now;
+  // A source that is away must not delay the operations on the local database.
+  if (op.op == EngineOp::kFollowSource || op.op == EngineOp::kAskSource) return IngestSourceDone(c, e, op);
   if (e.ok) {
     IngestEngineOk(c, e, op);
     return;
@@ -227,6 +251,7 @@ void IngestEngine(Context& c, const EngineDone& e) {
     case EngineOp::kBootstrap:
     case EngineOp::kPromote:
     case EngineOp::kReopen:
+    case EngineOp::kLeadStandbys:
       // In another phase the operation is left over from an earlier term.
       if (s.phase == Phase::kOpening) s.opening->failure = e.detail;
       break;

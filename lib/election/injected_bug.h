@@ -48,6 +48,10 @@ enum class Bug : uint8_t {
   kLogIsThere,       // a standby counts as following although the primary no longer has the log it needs
   kCopyInMemory,     // a copy counts before it is on the disk
   kFullIsSaved,      // what did not fit on a full disk counts as saved
+  // Between two sites:
+  kEarlyToken,  // the token is shown before every member has stored the demotion
+  kTokenTwice,  // a token counts whatever its turn
+  kAnyEnd,      // a member takes over without the end of the log that was handed over
   kCount,
 };
 

@@ -43,6 +43,8 @@ const char* ViolatedInvariant(const State& state, const std::vector<Action>& act
   }
   if (std::any_of(actions.begin(), actions.end(), OpensDatabase) && (!s.lead || s.fence_until <= now))
     return "it opens its database without the lock or an armed fence";
+  if (std::any_of(actions.begin(), actions.end(), OpensDatabase) && s.view->site.following)
+    return "it opens its database although the cluster follows a source (X2)";
   return nullptr;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/election/site_json.h"
+
 namespace mainstay::election {
 
 std::string EncodePersistentState(const PersistentState& m) {
@@ -24,6 +26,7 @@ std::string EncodePersistentState(const PersistentState& m) {
                              {"configured", ToString(m.durability_asked->configured)}};
   j["cluster_id"] = m.cluster_id;
   j["known"] = m.known;
+  PutSite(m.site, &j);
   return j.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 
@@ -89,7 +92,7 @@ std::optional<PersistentState> DecodePersistentState(const std::string& text, st
   const Json j = Json::parse(text, nullptr, false);
   if (!j.is_object()) return bad("not a JSON object");
   int64_t v = 0;
-  if (!Int(j, "v", &v) || v != 1) return bad("v: version 1 expected");
+  if (!Int(j, "v", &v) || v < 1 || v > kNewestFormat) return bad("v: version 1 or 2 expected");
   PersistentState m;
   if (!Int(j, "max_epoch", &m.max_epoch)) return bad("max_epoch");
   if (!Int(j, "promised", &m.promised)) return bad("promised");
@@ -105,6 +108,9 @@ std::optional<PersistentState> DecodePersistentState(const std::string& text, st
   if (!Asked(j, "durability_asked", &m.durability_asked)) return bad("durability_asked");
   if (!Text(j, "cluster_id", &m.cluster_id)) return bad("cluster_id");
   if (!ReadNames(j, "known", &m.known)) return bad("known");
+  const absl::StatusOr<Site> site = ReadSite(JsonView(&j, "state"));
+  if (!site.ok()) return bad("site");
+  m.site = *site;
   return m;
 }
 

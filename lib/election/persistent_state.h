@@ -31,6 +31,7 @@ struct PersistentState {
   std::optional<DurabilityRequest> durability_asked;
   std::string cluster_id;
   std::vector<Name> known;  // its members, plus candidates that asked for a freeze since; sorted
+  Site site;
   friend bool operator==(const PersistentState&, const PersistentState&) = default;
 };
 // One JSON object; engines store exactly this text.

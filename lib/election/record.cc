@@ -8,11 +8,11 @@
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
+#include "lib/election/site_json.h"
 
 namespace mainstay::election {
 namespace {
 
-constexpr int kSchema = 1;
 constexpr size_t kMaxNameBytes = 40;
 constexpr size_t kMaxTextBytes = 1024;   // identities, addresses, ids
 constexpr size_t kMaxReasonBytes = 256;  // truncated when written; display only
@@ -72,7 +72,7 @@ OrderedJson ToJsonArray(const std::vector<T>& items, size_t skip = 0) {
 }
 
 OrderedJson StateJson(const Record& r) {
-  OrderedJson out = {{"v", kSchema},
+  OrderedJson out = {{"v", 1},
                      {"cluster", r.cluster},
                      {"cluster_id", r.cluster_id},
                      {"holder_name", r.holder_name},
@@ -95,6 +95,7 @@ OrderedJson StateJson(const Record& r) {
   if (r.durability_asked) out["durability_asked"] = ToJson(*r.durability_asked);
   const size_t excess = r.history.size() > kMaxHistory ? r.history.size() - kMaxHistory : 0;
   if (!r.history.empty()) out["history"] = ToJsonArray(r.history, excess);
+  PutSite(r.site, &out);
   return out;
 }
 
@@ -252,14 +253,16 @@ absl::Status ReadState(const JsonView& from, Record* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->durability, ReadDurability(from, "durability"));
   MAINSTAY_RETURN_IF_ERROR(ReadMembers(from, out));
   MAINSTAY_RETURN_IF_ERROR(ReadRequests(from, out));
+  MAINSTAY_ASSIGN_OR_RETURN(out->site, ReadSite(from));
   return ReadHistory(from, out);
 }
 
 absl::Status CheckSchema(const JsonView& state) {
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t v, state.Int("v", 1, INT64_MAX));
-  if (v == kSchema) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat(
-      "state.v: ", v, " was written by a newer version, this one reads ", kSchema, "; upgrade this member"));
+  if (v <= kNewestFormat) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("state.v: ", v,
+                                                 " was written by a newer version, this one reads ",
+                                                 kNewestFormat, "; upgrade this member"));
 }
 
 // The leader annotation is derived from the state, so its other fields must match the state too.

@@ -94,6 +94,23 @@ struct HistoryEntry {
   friend bool operator==(const HistoryEntry&, const HistoryEntry&) = default;
 };
 
+// The cluster's part beside an outside source, which may be another Mainstay cluster (rules X1-X3). Only this
+// says which of the two accepts writes; the configuration merely names the other.
+struct Site {
+  std::string id;          // drawn when the cluster first follows
+  Epoch since = 0;         // the term that recorded this
+  bool following = false;  // nobody here accepts writes: the holder streams from the source
+  int64_t turn = 0;        // counts the handovers between two sites
+  // The token of a demotion: the site that may open under this turn once it has the log up to `end`.
+  std::string successor;
+  uint64_t end = 0;         // of the log at the demotion or promotion: nobody with less takes over
+  bool confirmed = false;   // every member has stored the demotion, so the token may be shown
+  bool superseded = false;  // it stopped without a handover, and may have writes that the source lacks
+
+  friend bool operator==(const Site&, const Site&) = default;
+};
+inline constexpr int64_t kMaxTurn = int64_t{1} << 60;
+
 inline constexpr size_t kMaxHistory = 32;
 inline constexpr size_t kMaxMembers = 16;
 inline constexpr size_t kMaxFailedOpenings = 16;
@@ -128,6 +145,7 @@ struct Record {
   // writes the record.
   std::optional<DurabilityRequest> durability_asked;
   std::vector<HistoryEntry> history;
+  Site site;
 
   friend bool operator==(const Record&, const Record&) = default;
   const Member* FindMember(const Name& name) const;

@@ -111,7 +111,9 @@ void ActAdminLate(Context& c) {
                        "recorded, but not in force yet; `mainstay status` shows when it is");
     return;
   }
-  std::string why = SwitchoverWaitsFor(c);
+  // The proof for a promotion does not keep.
+  if (c.s.next_site && !c.s.next_site->following) c.s.next_site.reset();
+  std::string why = SwitchoverWaitsFor(c) + DemotionWaitsFor(c.s);
   if (c.s.admin->kind == AdminKind::kSetDurability)
     why = "the lock does not answer; `mainstay status` shows whether it was recorded";
   if (why.empty()) why = c.s.attempt.verdict;

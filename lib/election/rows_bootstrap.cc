@@ -64,11 +64,13 @@ void ActBootstrapRecord(Context& c) {
   if (!s.memory.cluster_id.empty()) {  // nothing of a former installation's record applies
     s.memory.cluster_id.clear();
     s.memory.durability_asked.reset();
+    s.memory.site = Site{};
     if (s.lock == LockView::kAbsent) s.view.reset();
   }
   if (s.lock == LockView::kAbsent && !InjectedBug(Bug::kCreateNow)) s.probation.emplace();
   Record r = AcquiredRecord(c);
-  r.durability = WantedDurability(s);
+  r.site = c.set().has_source ? FirstSite(s) : Site{};
+  r.durability = r.site.following ? Durability::kAsync : WantedDurability(s);
   Acquire(c, std::move(r), /*in_place=*/true);
 }
 

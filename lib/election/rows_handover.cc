@@ -124,6 +124,7 @@ void ActHandover(Context& c) {
   c.facts = s.shutdown        ? "shutting down"
             : s.memory.fenced ? "fenced"
                               : "to " + (s.admin.has_value() ? s.admin->target : "anybody");
+  s.next_site.reset();
   SetPhase(c, Phase::kHandover);
   if (!c.set().database) {
     s.demotion->log_end = Position{};
@@ -170,7 +171,10 @@ bool StoppedForHandover(const State& s) {
   return StopEnded(s) && (s.db.state == DbState::kStopped || closed) && s.open_epoch == 0;
 }
 
-bool HandoverStopped(const Context& c) { return StoppedForHandover(c.s) && !Restoring(c.s); }
+bool HandoverStopped(const Context& c) {
+  const State& s = c.s;
+  return StoppedForHandover(s) && !Restoring(s) && (!s.next_site || s.shutdown || s.memory.fenced);
+}
 
 void ActHandoverStopped(Context& c) {
   const std::optional<Position>& end = c.s.demotion->log_end;

@@ -3,7 +3,7 @@
 
 namespace mainstay::election {
 
-static bool MayBeOpen(const State& s) {
+bool MayBeOpen(const State& s) {
   return s.open_epoch != 0 || s.db.writable ||
          (!EngineIdle(s) && (s.engine.op == EngineOp::kPromote || s.engine.op == EngineOp::kReopen));
 }
@@ -112,6 +112,9 @@ bool MayWrite(const Context& c) {
 bool PassedRecentProbe(const Context& c) {
   const State& s = c.s;
   if (!c.set().database || s.phase != Phase::kPrimary || s.view->paused) return true;
+  // No probe runs beside these, and a rewind or a clone may take hours.
+  if (!EngineIdle(s) && (s.engine.op == EngineOp::kFollowSource || s.engine.op == EngineOp::kAskSource))
+    return true;
   if (MustNotKill(c)) return true;  // the shim would kill it when the lease ends
   return !Dead(s) && s.db.verdict != Verdict::kHung && c.now - s.db.at < c.set().validity;
 }

@@ -44,6 +44,9 @@ void ActAlreadyOpen(Context& c);
 bool CanOpen(const Context& c);
 bool NeedsClusterId(const Context& c);
 void ActRecordClusterId(Context& c);
+bool CanLeadStandbys(const Context& c);
+void ActOpenAsStandby(Context& c);
+bool LeadsStandbysNow(const Context& c);
 void ActOpen(Context& c);
 bool IsOpen(const Context& c);
 void ActPrimary(Context& c);
@@ -98,6 +101,45 @@ void ActRestoreOpens(Context& c);
 bool Restoring(const State& s);  // a restore in place is stopping the database
 bool RestoreAt(const State& s, Restore::Step step);
 void EndRestore(Context& c, const std::string& problem);  // "": it succeeded
+
+// rows_source.cc
+bool SiteTermDue(const Context& c);
+void ActSiteTerm(Context& c);
+bool SiteRecorded(const Context& c);
+void ActSiteRecorded(Context& c);
+bool SourceToAsk(const Context& c);
+void ActAskSource(Context& c);
+bool MoveRefused(const Context& c);
+void ActRefuseMove(Context& c);
+bool PromoteAsked(const Context& c);
+void ActPromote(Context& c);
+bool PromiseToSelfDue(const Context& c);
+void ActPromiseToSelf(Context& c);
+bool PromotionRecorded(const Context& c);
+void ActOpenPromoted(Context& c);
+bool PromoteDone(const Context& c);
+void ActPromoteDone(Context& c);
+bool DemoteAsked(const Context& c);
+void ActDemote(Context& c);
+bool DemotionUnclean(const Context& c);
+void ActDemotionUnclean(Context& c);
+bool DemotionKnown(const Context& c);
+void ActConfirmDemotion(Context& c);
+bool DemoteDone(const Context& c);
+void ActDemoteDone(Context& c);
+bool WritableFollower(const Context& c);
+void ActWritableFollower(Context& c);
+bool Superseded(const Context& c);
+void ActSuperseded(Context& c);
+bool TurnPassed(const Context& c);
+void ActNoteTurn(Context& c);
+bool RejoinDue(const Context& c);
+void ActRejoinSource(Context& c);
+bool ShowDue(const Context& c);
+void ActLeadStandbys(Context& c);
+bool SourceRetryDue(const Context& c);
+bool SourceToFollow(const Context& c);
+void ActFollowSource(Context& c);
 
 // rows_handover.cc
 bool StoppedForHandover(const State& s);  // only in kHandover

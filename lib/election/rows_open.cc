@@ -62,7 +62,7 @@ bool CanOpen(const Context& c) {
   const State& s = c.s;
   return c.set().database && FenceStands(c) && s.db_known && !s.db.empty && EngineIdle(s) && !s.db.writable &&
          !s.opening->failure && s.open_epoch == 0 && c.now >= s.engine_retry && !s.view->cluster_id.empty() &&
-         !s.memory.fenced && !s.shutdown &&
+         !s.memory.fenced && !s.shutdown && !s.next_site &&
          !s.writes.sync_uncertain;  // a pending write of the voters could make these names too loose
 }
 
@@ -74,6 +74,23 @@ bool NeedsClusterId(const Context& c) {
 
 void ActRecordClusterId(Context& c) { Write(c, NextRecord(c), Purpose::kRenew); }
 
+static void NoteHeld(State& s) {
+  PersistentState& m = s.memory;
+  m.held = s.view->epoch;
+  m.promised = std::max(m.promised, s.view->epoch);
+  m.promised_to.clear();
+  m.detached = true;
+}
+
+bool CanLeadStandbys(const Context& c) { return c.s.view->site.following && CanOpen(c); }
+
+// The log stays the source's, so the data keep their lineage.
+void ActOpenAsStandby(Context& c) {
+  NoteHeld(c.s);
+  if (c.s.memory.lineage == 0) c.s.memory.lineage = c.s.view->epoch;
+  ActLeadStandbys(c);
+}
+
 void ActOpen(Context& c) {
   State& s = c.s;
   EngineRequest op;
@@ -81,7 +98,9 @@ void ActOpen(Context& c) {
   const bool stopped = s.db.state == DbState::kStopped || s.db.state == DbState::kDead;
   op.restored = RestoreAt(s, Restore::Step::kSwapDue);
   if (op.restored) s.restore->step = Restore::Step::kSwapping;
-  if (op.restored || (s.opening->in_place && (stopped || s.memory.lineage == 0))) {
+  // Data that last followed the source need a branch of their own.
+  const bool in_place = s.opening->in_place && s.memory.lineage >= s.view->site.since;
+  if (op.restored || (in_place && (stopped || s.memory.lineage == 0))) {
     op.op = EngineOp::kReopen;
   } else if (s.db.state == DbState::kRunning) {
     op.op = EngineOp::kPromote;
@@ -90,11 +109,8 @@ void ActOpen(Context& c) {
   }
   op.sync = OpeningSync(s);
   op.peers = SyncPeers(s);
+  NoteHeld(s);
   PersistentState& m = s.memory;
-  m.held = s.view->epoch;
-  m.promised = std::max(m.promised, s.view->epoch);
-  m.promised_to.clear();
-  m.detached = true;
   if (op.op != EngineOp::kFreeze) s.tried_open = s.view->epoch;
   if (op.op != EngineOp::kFreeze)
     m.lineage = op.op == EngineOp::kPromote || op.restored || m.lineage == 0 ? s.view->epoch : m.lineage;
@@ -110,12 +126,14 @@ void ActOpen(Context& c) {
 
 bool IsOpen(const Context& c) { return c.s.open_epoch != 0 && EngineIdle(c.s); }
 
+bool LeadsStandbysNow(const Context& c) { return c.s.standby_leader && IsOpen(c); }
+
 void ActPrimary(Context& c) {
   State& s = c.s;
   SetPhase(c, Phase::kPrimary);
   s.next_renew = c.now;  // record at once that this term has its own log
   c.facts = "epoch " + std::to_string(s.view->epoch) + ", voters " + std::to_string(s.view->voters.size());
-  c.out.push_back(Publish{Role::kPrimary, s.view->epoch});
+  c.out.push_back(Publish{s.standby_leader ? Role::kStandbyLeader : Role::kPrimary, s.view->epoch});
   c.out.push_back(Notify{"", true, false});
   if (RestoreAt(s, Restore::Step::kOpen)) EndRestore(c, "");
   if (AdminIs(s, AdminKind::kFailover))

@@ -13,7 +13,7 @@ namespace mainstay::election {
 bool RestoreAsked(const Context& c) {
   const State& s = c.s;
   return AdminIs(s, AdminKind::kRestore) && MayWrite(c) && EngineIdle(s) && s.open_epoch != 0 &&
-         s.store_failures == 0 && !s.shutdown && !s.memory.fenced;
+         s.store_failures == 0 && !s.shutdown && !s.memory.fenced && !s.view->site.following;
 }
 
 void ActRestore(Context& c) {
@@ -39,16 +39,7 @@ static bool TermIsNew(const State& s) {
 bool RestoreNewTerm(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && !TermIsNew(c.s); }
 
 void ActRestoreNewTerm(Context& c) {
-  State& s = c.s;
-  Record r = NextRecord(c);
-  r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
-  r.voters.clear();
-  r.freeze = 0;
-  r.history.push_back(HistoryEntry{r.epoch, r.holder_name, s.last_reason, 0});
-  if (r.history.size() > kMaxHistory) r.history.erase(r.history.begin());
-  s.memory.max_epoch = r.epoch;
-  c.facts = "epoch " + std::to_string(r.epoch);
-  Write(c, std::move(r), Purpose::kAcquire);
+  Write(c, NewTerm(c, std::max(c.s.view->epoch, c.s.memory.max_epoch) + 1), Purpose::kAcquire);
 }
 
 bool RestoreOpens(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && TermIsNew(c.s); }

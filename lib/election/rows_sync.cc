@@ -7,7 +7,7 @@ static bool MayChangeSyncSet(const Context& c) {
   const State& s = c.s;
   return c.set().database && Permitted(s, c.now) && ViewMine(s) && EngineIdle(s) && StoreIdle(s) &&
          !s.must_read && !s.writes.sync_uncertain && c.now >= s.engine_retry && s.open_epoch != 0 &&
-         !s.shutdown && s.db.state == DbState::kRunning;
+         !s.shutdown && s.db.state == DbState::kRunning && !s.standby_leader;
 }
 
 bool SyncReapply(const Context& c) {

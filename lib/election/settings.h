@@ -53,6 +53,8 @@ struct Settings {
   Duration dead_node = std::chrono::milliseconds(800);
   // The bootstrap is a restore, with which the member that has begun it can go on after an interruption.
   bool bootstrap_resumes = false;
+  // The configuration names an outside source. A new cluster then begins as its follower.
+  bool has_source = false;
 };
 
 // "" when safe; otherwise the arithmetic and the remedy, one line for each problem.

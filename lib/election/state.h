@@ -112,6 +112,18 @@ struct PendingAdmin : AdminAsked {
   MonoTime since;
   MonoTime deadline;
   bool handed_over = false;  // kSwitchover: the database was stopped for it, so it is not tried again
+  // kPromote, kDemote:
+  uint64_t ask = 0;  // the id of its kAskSource
+  std::optional<SourceFindings> findings;
+  bool begun = false;
+};
+
+// The holder's database leads a cluster that follows a source (rows_source.cc).
+struct StandbyLeader {
+  Site shown;             // by the database
+  int attempts = 0;       // to follow the source since it last streamed
+  MonoTime next_attempt;  // back-off
+  bool rejoins = false;   // it may discard what the source lacks, once a new term is recorded
 };
 
 // What this member knows of its own writes to the lock.
@@ -166,6 +178,8 @@ struct State {
   std::optional<Handover> handover;    // exactly in kHandover
   std::optional<Demotion> demotion;    // exactly in kHandover, kStepdown and kReleasing
   std::optional<Restore> restore;      // from restore.start until EndRestore
+  std::optional<StandbyLeader> standby_leader;  // from its opening until kPrimary ends
+  std::optional<Site> next_site;  // until it is recorded; only in kOpening, kPrimary and kHandover
 
   // ---- the lock ----
   LockView lock = LockView::kUnread;

@@ -1,6 +1,6 @@
 // Every decision of the election (failover, switchover, lease renewal, bootstrap) in the order in which they
 // are tried, with the sentences of `mainstay why`. rows_internal.h says which rows_*.cc has a condition or an
-// action. Rules R, Q and S: docs/ARCHITECTURE.md.
+// action. Rules R, Q, S and X: docs/ARCHITECTURE.md.
 #include "lib/election/table.h"
 
 #include <iterator>
@@ -58,6 +58,33 @@ const Row kRows[] = {
     {"release.done", In(Phase::kReleasing), "the lock was given up, or may have been",
      "The lock is released: notify the other members.", "replica fenced", true, Released, ActReleased},
 
+    // ---- The cluster begins or ceases to follow a source ----
+    // The barrier keeps it from acknowledging a write, but its log has left the source's.
+    {"source.writable", In(Phase::kOpening, Phase::kPrimary),
+     "the cluster follows, and the database accepts writes",
+     "The database was promoted behind Mainstay's back: kill it.", "stepdown", false, WritableFollower,
+     ActWritableFollower},
+    // No fence: it needs a connection to the other site.
+    {"source.superseded", In(Phase::kOpening, Phase::kPrimary),
+     "the source accepts writes under a later turn",
+     "The other site was promoted without this one: stop accepting writes, and keep the data.", "handover",
+     false, Superseded, ActSuperseded},
+    // Like a candidate's freeze: if it dies after the next write, this shows that its data begin that term.
+    {"promote.promise", In(Phase::kOpening, Phase::kPrimary), "a promotion is to be recorded",
+     "Save the promise of the next epoch.", "", true, PromiseToSelfDue, ActPromiseToSelf},
+    // The one write that decides which site accepts writes (X2).
+    {"source.term", kActing, "the cluster's role changes, and its database accepts no writes",
+     "Record the cluster's role beside its source under a new epoch.", "", false, SiteTermDue, ActSiteTerm},
+    {"source.recorded", kActing, "the record shows the requested change", "The cluster's role is recorded.",
+     "opening", true, SiteRecorded, ActSiteRecorded},
+    {"demote.unclean", In(Phase::kHandover),
+     "the database was stopped for a demotion, and the end of its log is not known",
+     "The database did not stop cleanly: open it again.", "opening", false, DemotionUnclean,
+     ActDemotionUnclean},
+    {"promote.open", In(Phase::kPrimary), "the record says that the cluster no longer follows",
+     "The promotion is recorded: open the database for writes.", "opening", false, PromotionRecorded,
+     ActOpenPromoted},
+
     // ---- This member won the lock: open its database ----
     // Programs that elect a leader and have no database (lib/lease/elector.h).
     {"open.bare", In(Phase::kOpening), "this member holds the lock and has no database",
@@ -68,6 +95,9 @@ const Row kRows[] = {
     // The shim kept the fence while the agent was away: clients notice nothing.
     {"open.adopt", In(Phase::kOpening), "the database is still open under this epoch, and the fence is armed",
      "The agent restarted beside a running primary: adopt it.", "", false, AlreadyOpen, ActAlreadyOpen},
+    {"open.leads", In(Phase::kOpening), "the cluster follows, and the database runs",
+     "This member is the standby leader now: it follows the source, and the others follow it.", "primary",
+     false, LeadsStandbysNow, ActPrimary},
     // Clients are sent here from now on.
     {"open.done", In(Phase::kOpening), "the database accepts writes", "This member is the primary now.",
      "primary", false, IsOpen, ActPrimary},
@@ -85,6 +115,10 @@ const Row kRows[] = {
      "the database could not be opened, or the process that held its data is gone",
      "The database could not be opened: release the lock and let another member take over.", "stepdown",
      false, OpenFailed, ActOpenFailed},
+    // It does not need the source, so that the cluster serves reads and can be promoted without it.
+    {"open.standby", In(Phase::kOpening), "this member holds the lock of a cluster that follows",
+     "The lock is ours, and the cluster follows a source: run the database as a standby.", "", false,
+     CanLeadStandbys, ActOpenAsStandby},
     // The fence is armed first: it kills this database even if the agent hangs.
     {"open.start", In(Phase::kOpening), "this member holds the lock and the fence is armed",
      "The lock is ours and the fence is armed: open the database for writes.", "", false, CanOpen, ActOpen},
@@ -138,6 +172,24 @@ const Row kRows[] = {
     {"switchover.refuse", In(Phase::kPrimary), "the target does not stream",
      "The target replica is not streaming and could lose writes: refuse the switchover.", "", false,
      SwitchoverImpossible, ActRefuseSwitchover},
+    {"promote.done", In(Phase::kPrimary), "a promotion was asked for, and the database accepts writes",
+     "The cluster accepts writes.", "", true, PromoteDone, ActPromoteDone},
+    {"source.ask", In(Phase::kPrimary), "an administrator asked to promote or demote the cluster",
+     "Compare the source's log with the local one.", "", true, SourceToAsk, ActAskSource},
+    {"source.refuse", In(Phase::kPrimary),
+     "the proof for a promotion or demotion is lacking, or it is a dry run", "The cluster keeps its role.",
+     "", false, MoveRefused, ActRefuseMove},
+    {"promote.start", In(Phase::kPrimary),
+     "the source has stopped and nothing is missing, or a loss is accepted", "Stop following the source.", "",
+     false, PromoteAsked, ActPromote},
+    {"demote.start", In(Phase::kPrimary), "the source can take over, or a loss is accepted",
+     "Stop accepting writes, and follow the source.", "handover", false, DemoteAsked, ActDemote},
+    // From now on nobody here can open without knowing of the demotion, even if the record is lost (X1).
+    {"demote.confirm", In(Phase::kPrimary), "every member has stored the demotion",
+     "Every member knows of the demotion: the other site may open.", "", false, DemotionKnown,
+     ActConfirmDemotion},
+    {"demote.done", In(Phase::kPrimary), "the demotion is complete", "The cluster follows its source.", "",
+     true, DemoteDone, ActDemoteDone},
     // The restored data were prepared beside the current data while clients kept writing.
     {"restore.start", In(Phase::kPrimary), "an administrator asked to put the restored data in place",
      "Stop the database cleanly, to replace its data with the restored data.", "handover", false,
@@ -175,6 +227,19 @@ const Row kRows[] = {
      "a member promised a higher epoch to a takeover that was abandoned",
      "A takeover was begun and abandoned: raise the epoch so that its members may follow again.", "", false,
      RaiseNeeded, ActRaise},
+    // So that a later promotion without proof gets a higher turn. A token that was used is withdrawn.
+    {"source.turn", In(Phase::kPrimary), "the source accepts writes under a turn that the record lacks",
+     "The other site accepts writes.", "", false, TurnPassed, ActNoteTurn},
+    // Under a new term, since positions before and after cannot be compared (S6).
+    {"source.rejoin", In(Phase::kPrimary),
+     "the data cannot follow the source, and what it lacks may be discarded",
+     "These data cannot follow the source: rewind or clone them.", "", false, RejoinDue, ActRejoinSource},
+    {"source.show", In(Phase::kPrimary), "the epoch, the members or the token changed",
+     "Let the standby leader's database show what the record says.", "", true, ShowDue, ActLeadStandbys},
+    {"source.follow", In(Phase::kPrimary), "the standby leader does not stream", "Follow the source.", "",
+     false, SourceToFollow, ActFollowSource},
+    {"source.retry", In(Phase::kPrimary), "the standby leader still does not stream", "Try the source again.",
+     "", true, SourceRetryDue, ActFollowSource},
     // Names contain the epoch and the standby's data: an old clone does not count.
     {"sync.reapply", In(Phase::kPrimary), "the epoch or a replica's data changed",
      "Set the database's synchronous replicas again.", "", true, SyncReapply, ActSyncReapply},

@@ -235,7 +235,12 @@ Record AcquiredRecord(const Context& c) {
     mutable_view.view.reset();
     r.durability = WantedDurability(s);
     r.durability_asked = s.memory.durability_asked;
+    r.site = s.memory.site;
   }
+  // A cluster that begins with a source follows it, even if its data were there before: they may be a copy.
+  const bool begins = s.memory.cluster_id.empty() && (s.view == nullptr || s.view->cluster_id.empty());
+  if (begins && s.set->has_source && !r.site.following) r.site = FirstSite(s);
+  if (r.site.following) r.durability = Durability::kAsync;
   r.holder = s.set->identity;
   r.holder_name = s.set->self.name;
   r.epoch = s.attempt.epoch;

@@ -195,7 +195,8 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
     if (!in) missing += (missing.empty() ? "" : ", ") + n;
   }
   // A cluster that was never opened must not become a second one beside one that was.
-  const bool needs_all = SyncMode(s) || NeverOpened(s);
+  // Beside a source, a missing member may be the only one that knows which of the two accepts writes.
+  const bool needs_all = SyncMode(s) || NeverOpened(s) || s.set->has_source || s.memory.site.following;
   const bool forced =
       s.attempt.cause == Cause::kForced || (s.forced_loss && s.attempt.started < s.forced_until);
   if (!missing.empty() && !over) return {TakeoverDecision::kWait, "", "waiting for " + missing};
@@ -335,6 +336,14 @@ Name OfLaterTerm(const State& s, MonoTime now) {
   return "";
 }
 
+// A demotion and a promotion leave a record without voters, but what was acknowledged before them must last.
+bool LacksHandedOverLog(const State& s) {
+  const Site& site = s.view != nullptr ? s.view->site : s.memory.site;
+  const bool opened_since = !site.following && s.frozen_at.lineage >= site.since;
+  const bool forced = s.forced_loss && s.attempt.started < s.forced_until;
+  return s.frozen_at.offset < site.end && !opened_since && !forced && !InjectedBug(Bug::kAnyEnd);
+}
+
 TakeoverDecision DecideNow(const State& s, MonoTime now) {
   if (!s.set->database) return {TakeoverDecision::kTake, s.set->self.name, "no data to compare"};
   const bool over = now >= s.attempt.started + s.set->freeze_wait;
@@ -367,7 +376,13 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
 }  // namespace
 
 const TakeoverDecision& DecideTakeover(const Context& c) {
-  if (!c.decision.has_value()) c.decision = DecideNow(c.s, c.now);
+  if (c.decision.has_value()) return *c.decision;
+  c.decision = DecideNow(c.s, c.now);
+  if (c.decision->choice == TakeoverDecision::kTake && LacksHandedOverLog(c.s)) {
+    c.decision = {TakeoverDecision::kBlocked, "",
+                  "this member lacks the last writes from before the handover between the sites (" +
+                      c.decision->why + ")" + kWaitOrAcceptLoss};
+  }
   return *c.decision;
 }
 

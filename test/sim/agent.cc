@@ -17,7 +17,7 @@ void World::StartAgent(int m) {
   // The incarnation is the shim's run: an agent that restarts beside a living shim is the same one and may
   // adopt its database.
   if (n.nonce == 0) n.nonce = next_nonce_++;
-  s->cluster = "c";
+  s->cluster = site_ == 0 ? "c" : "d";
   s->identity = plan_.InjectedBug() == Bug::kDupId
                     ? std::string("x_u_1")
                     : n.name + "_u" + std::to_string(m) + "_" + std::to_string(n.nonce);
@@ -42,7 +42,10 @@ void World::StartAgent(int m) {
   s->failsafe = plan_.failsafe != 0;
   s->dead_node = std::chrono::milliseconds(plan_.dead_node_ms);
   s->bootstrap_resumes = plan_.restore_ms > 0;
+  s->has_source = has_source_;
   n.settings = s;
+  n.source = {};
+  n.diverged = false;
   n.agent_up = true;
   n.leaving = false;
   n.agent_gen++;
@@ -164,6 +167,10 @@ void World::StepAgent(int m, const election::Event& event) {
   // An injected bug is there to test the cluster's invariants, so the local ones must not find it first.
   const char* violated = election::ViolatedInvariant(n.state, r.actions, now);
   if (violated != nullptr && plan_.InjectedBug() == Bug::kNone) Fail("local", n.name + ": " + violated);
+  for (const election::Action& action : r.actions) {
+    const auto* decision = std::get_if<election::Decision>(&action);
+    if (decision != nullptr && other_ != nullptr) NoteDecision(m, decision->row);
+  }
   if (lead && !n.state.lead) Reached(Moment::lost_lock, m);
   n.wake_gen++;
   if (!r.wake.is_never()) Push(std::max(Real(m, r.wake), now_ + 50 * kUs), Ev::kWake, m, -1, n.wake_gen);
@@ -346,7 +353,10 @@ void World::AnswerRpc(int from, int to, election::Event&& event, uint64_t ask) {
 void World::Probe(int m, uint32_t gen, bool once) {
   Node& n = nodes_[m];
   if (!n.agent_up || gen != n.agent_gen) return;
-  Deliver(m, Report(m), eng_.Delay(2 * kMs), n.agent_gen);
+  const election::EngineOp op = n.engine.op.op;
+  const bool at_source = op == election::EngineOp::kFollowSource || op == election::EngineOp::kAskSource;
+  if (!n.engine.active || !at_source) Deliver(m, Report(m), eng_.Delay(2 * kMs), n.agent_gen);
+  if (has_source_) PollSource(m);
   if (!once) Push(now_ + probe_, Ev::kProbe, m, -1, gen);
 }
 

@@ -58,7 +58,8 @@ bool World::CanAck(int p) const {
 void World::StartDb(int m) {
   Database& d = nodes_[m].db;
   d.running = true;
-  d.writable = d.dead = false;
+  d.writable = d.dead = d.leads = false;
+  d.link = {};
   d.opening = 0;
   d.gen++;
   d.rx = false;
@@ -66,6 +67,7 @@ void World::StartDb(int m) {
   for (auto& t : d.tx) t = {};
   BeginReplay(m);
   if (d.conn_to >= 0) Push(now_ + db_.Delay(20 * kMs), Ev::kConnect, m, -1, d.conn_try);
+  if (other_ != nullptr) Push(now_ + kMs, Ev::kLink, m, -1, d.gen);
 }
 
 // All processes are gone at once.
@@ -129,6 +131,7 @@ void World::GoOnOpening(int m, uint32_t gen) {
   if (d.opens_branch) {
     d.newest = std::max(d.newest, logs_.Number(d.log)) + 1;
     d.log = {logs_.New(d.log, d.newest), d.log.end + 2};
+    sites_->Note(d.log, Sites::kPromotion);
   }
   OpenDb(m, epoch, d.opens_with);
 }
@@ -137,7 +140,7 @@ void World::OpenDb(int m, Epoch epoch, const SyncConfig& cfg) {
   Database& d = nodes_[m].db;
   CheckPassedOver(m, epoch);
   d.writable = true;
-  d.unopened = d.rolled_back = d.lost_end = false;
+  d.unopened = d.rolled_back = d.lost_end = d.leads = false;
   d.told = 0;
   Replay(m);
   d.epoch = d.term = epoch;
@@ -152,6 +155,7 @@ void World::OpenDb(int m, Epoch epoch, const SyncConfig& cfg) {
   Push(now_ + db_.Delay(5 * kMs), Ev::kWrite, m, -1, d.gen);
   Info(epoch).branch = d.log.branch;
   CheckOpen(m);
+  if (other_ != nullptr) CheckSiteOpens(m);
   CheckSets("opened");
   Reached(Moment::opened, m);
 }
@@ -247,6 +251,7 @@ void World::Acknowledge(int p, uint64_t upto) {
   if (upto <= d.acked) return;
   d.acked = upto;
   stats_.acks++;
+  if (p == last_opened_ && !logs_.Contains(acked_, {d.log.branch, upto})) acked_ = {d.log.branch, upto};
   if (!Protected(d.epoch)) return;
   // An answer of a standby from before a takeover: the new primary has that write too.
   if (!heads_.empty() && logs_.Contains(heads_.front(), {d.log.branch, upto})) return;

@@ -38,8 +38,9 @@ class Branches {
   bool Serves(Log log, int32_t number, uint64_t end) const;
   bool Contains(Log log, Log point) const;  // is `point` in `log`?
   Log Common(Log a, Log b) const;           // the longest log that is a prefix of both
- private:
   Log Normal(Log log) const;
+
+ private:
   std::vector<Branch> all_{1};
 };
 
@@ -57,6 +58,15 @@ struct OlderData {
   uint64_t term_from = 0;
   uint32_t system = 0, nonce = 0;
   Log log;
+};
+
+inline constexpr int8_t kTheSource = -2;  // as Database::conn_to
+
+// The stream from the other site.
+struct Link {
+  int8_t to = -1;    // the member there; -1: not connected
+  uint32_t gen = 0;  // of its processes
+  int64_t at = 0;    // last traffic
 };
 
 struct Database {
@@ -96,6 +106,9 @@ struct Database {
   uint32_t rx_gen = 0;
   int64_t rx_at = -kForever;  // last traffic
   uint32_t conn_try = 0;
+  Link link;
+  bool leads = false;    // it is a standby that others may follow under `epoch`
+  election::Site shown;  // to the other site; a setting, so it survives restarts
   // primary side, for each standby
   struct Sender {
     bool up = false, streaming = false, reread = true;
@@ -106,6 +119,8 @@ struct Database {
   } tx[kMaxNodes];
   uint64_t acked = 0;  // in log.end terms of the current branch
   bool was_acker = false;
+  bool Serves() const { return running && (writable || leads); }
+  bool Linked() const { return running && conn_to == kTheSource && link.to >= 0; }
 };
 
 struct Shim {

@@ -26,7 +26,7 @@ void World::StartEngine(int m, election::EngineRequest&& op) {
   e.op = std::move(op);
   e.stage = 0;
   e.leader = -1;
-  const bool slow = e.op.op == EngineOp::kFollow || e.op.op == EngineOp::kBootstrap;
+  const bool slow = e.op.op == EngineOp::kFollow || e.op.op == EngineOp::kBootstrap || e.op.discard;
   const int64_t limit = slow ? 60 * kSec : plan_.fast != 0 ? 3 * kSec : 8 * kSec;
   e.deadline = now_ + limit;
   Push(e.deadline, Ev::kEngineTimeout, m, -1, e.gen);
@@ -84,6 +84,12 @@ void World::EngineStage(int m) {
       return DoSetSync(m);
     case EngineOp::kStop:
       return DoStop(m);
+    case EngineOp::kLeadStandbys:
+      return DoLeadStandbys(m);
+    case EngineOp::kFollowSource:
+      return DoFollowSource(m);
+    case EngineOp::kAskSource:
+      return DoAskSource(m);
     case EngineOp::kKill:
       if (e.stage++ == 0) return EngineNext(m, eng_.Delay(plan_.kill_us * kUs));
       if (plan_.volatile_data != 0 && n.db.running && !n.db.paused && eng_.Chance(700)) {
@@ -176,6 +182,7 @@ void World::DoPromote(int m) {
   if (e.stage == 1) {
     if (!SavePersistentState(m, e.op.memory)) return EngineFail(m, "no space left for what it must remember");
     if (!d.exists || d.broken) return EngineFail(m, "no usable data");
+    Show(m);
     e.stage = 2;
     if (!d.running && plan_.volatile_data != 0) return EngineFail(m, "the data died with their process");
     if (!d.running) {
@@ -238,6 +245,7 @@ void World::DoReopen(int m) {
   if (e.stage == 1) {
     if (!SavePersistentState(m, e.op.memory)) return EngineFail(m, "no space left for what it must remember");
     if (!d.exists || d.broken) return EngineFail(m, "no usable data");
+    Show(m);
     if (d.running && d.writable) {
       e.stage = 3;
       ChangeConfig(m, MakeConfig(e.op));
@@ -245,7 +253,7 @@ void World::DoReopen(int m) {
     }
     if (d.running && !(e.op.restored && plan_.volatile_data != 0))
       return EngineFail(m, "it runs as a standby");
-    if (e.op.restored) PutRestoredData(m);
+    if (e.op.restored) PutRestoredData(m), Show(m);
     if (plan_.volatile_data != 0 && !d.unopened && !e.op.restored)
       return EngineFail(m, "the data died with their process");
     e.stage = 2;
@@ -281,6 +289,7 @@ void World::DoSetSync(int m) {
   }
   if (e.stage == 1) {
     e.stage = 2;
+    Show(m);
     ChangeConfig(m, MakeConfig(e.op));
     return EngineNext(m, 5 * kMs);
   }
@@ -302,9 +311,11 @@ void World::DoStop(int m) {
   if (d.running && e.stage == 0 && !d.paused) {
     e.stage =
         1;  // clients are disconnected: nothing is acknowledged from here on; the rest of the log goes out
+    if (d.conn_to == kTheSource) d.conn_to = -1;
     if (d.writable) {
       d.writable = false;
       d.log.end += 2;
+      sites_->Note(d.log, Sites::kShutdown);
       dirty_ = true;
       for (int s = 0; s < plan_.members; s++)
         if (d.tx[s].up) SendWal(m, s);
@@ -316,8 +327,9 @@ void World::DoStop(int m) {
   if (d.running && e.stage == 1 && now_ < e.deadline - kSec && e.deadline != INT64_MIN) {
     for (int s = 0; s < plan_.members; s++)  // a clean shutdown waits for the standbys that are connected
       if (d.tx[s].up && d.tx[s].flushed < d.log.end) return EngineNext(m, 20 * kMs);
+    if (!d.leads && now_ < e.deadline - 2 * kSec && OtherSiteLacksEnd(m)) return EngineNext(m, 20 * kMs);
   }
-  if (d.running && e.stage == 1 && now_ >= e.deadline - kSec) done.complete = false;
+  if (d.running && e.stage == 1 && now_ >= e.deadline - kSec && !d.leads) done.complete = false;
   if (plan_.volatile_data != 0 && d.running && d.epoch != 0 && e.stage == 1) {
     CloseDb(m);
   } else {

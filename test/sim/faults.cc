@@ -40,6 +40,11 @@ int World::Resolve(const Fault& f) const {
 // A moment was reached: the faults armed for it strike.
 void World::Reached(Moment moment, int m) {
   if (live_phase_) return;
+  StrikeArmed(moment, m);
+  if (other_ != nullptr && moment >= Moment::promote_begun) other_->StrikeArmed(moment, other_->Primary());
+}
+
+void World::StrikeArmed(Moment moment, int m) {
   for (size_t i = 0; i < armed_.size(); i++) {
     const Fault& f = plan_.faults[armed_[i]];
     if (f.trigger != moment) continue;
@@ -134,7 +139,11 @@ void World::ReviveNode(int m) {
 }
 
 void World::Begin(const Fault& f, int m, int n) {
+  if (Foreign()) return BeginForeign(f);
   switch (f.kind) {
+    case K::cut_link:
+    case K::link_slow:
+      return ChangeLink(f, m, 1);
     case K::cut_pair:
     case K::isolate:
     case K::cut_store:
@@ -165,6 +174,11 @@ void World::Begin(const Fault& f, int m, int n) {
     case K::shutdown:
     case K::tags:
     case K::restore_data:
+    case K::promote:
+    case K::promote_force:
+    case K::promote_stopped:
+    case K::demote:
+    case K::demote_force:
       return BeginAdmin(f, m);
     default:
       return BeginMember(f, m, f.dur_ms * kMs);
@@ -226,6 +240,13 @@ void World::BeginMember(const Fault& f, int m, int64_t dur) {
     default:
       break;
   }
+}
+
+// The link of one member to the other site, or that of all.
+void World::ChangeLink(const Fault& f, int m, int by) {
+  if (f.kind == K::link_slow) link_slow_ += by;
+  for (int i = 0; i < plan_.members && f.kind == K::cut_link; i++)
+    cut_link_[i] += (f.r & 1) == 0 || i == m ? by : 0;
 }
 
 // The disk of one, or of all.
@@ -299,6 +320,7 @@ void World::BeginNet(const Fault& f, int m, int n) {
 // clang-format off
 void World::End(const Fault& f, int m, int n) {
   if (live_phase_) return;  // everything was healed already
+  if (Foreign()) return PutForeignRight();
   const uint32_t how = f.r >> 16;
   const bool agents = how % 4 != 0, dbs = how % 4 != 1, in = how / 4 % 4 != 0, out = how / 4 % 4 != 1;
   Trace(m, "FAULT %s ends", ToString(f.kind));
@@ -331,6 +353,7 @@ void World::End(const Fault& f, int m, int n) {
     case K::store_mute: store_mute_[m]--; break;
     case K::store_zombie: store_zombie_[m]--; break;
     case K::watch_broken: watch_broken_[m]--; break;
+    case K::cut_link: case K::link_slow: ChangeLink(f, m, -1); break;
     case K::net_bad: net_bad_--; break;
     case K::wal_slow: wal_slow_[m]--; break;
     case K::engine_bad: engine_bad_[m]--; break;

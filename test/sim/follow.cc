@@ -37,6 +37,7 @@ void World::PutRestoredData(int m) {
   floor_ = nodes_[m].engine.op.epoch;
   if (plan_.volatile_data != 0) nodes_[m].db.term = floor_;
   stats_.restored++;
+  GiveUpWrites();
 }
 
 void World::DoBootstrap(int m) {
@@ -44,6 +45,9 @@ void World::DoBootstrap(int m) {
   if (n.engine.stage++ == 0)
     return EngineNext(m, eng_.Delay(plan_.start_ms * 4 * kMs) + plan_.restore_ms * kMs);
   if (n.db.exists) return EngineFail(m, "the data directory is not empty");
+  if (n.engine.op.site.following) return DoCloneSource(m);
+  if (n.settings->has_source)
+    return Fail("empty_follower", n.name + " has a source, and creates an empty cluster");
   NewData(m, next_nonce_++, {logs_.New({}), 100});
   n.db.unopened = true;
   election::EngineDone done;
@@ -59,8 +63,7 @@ void World::DoFollow(int m) {
   const int p = Index(e.op.leader.name);
   if (p < 0 || p >= plan_.members || p == m) return EngineFail(m, "no such leader");
   const Database& l = nodes_[p].db;
-  const bool reachable =
-      nodes_[p].node_up && !CutDb(m, p) && !CutDb(p, m) && l.running && l.writable && !l.paused;
+  const bool reachable = nodes_[p].node_up && !CutDb(m, p) && !CutDb(p, m) && l.Serves() && !l.paused;
   if (e.stage == 0) {
     if (d.running && d.paused) return EngineFail(m, "the database does not answer");
     if (!reachable || l.epoch != e.op.epoch)
@@ -69,6 +72,9 @@ void World::DoFollow(int m) {
       KillDb(m, false);
     }
     e.leader = p;
+    if (d.conn_to == kTheSource) d.conn_to = -1;
+    d.leads = false;
+    d.shown = {};
     return FollowData(m);
   }
   if (!reachable || l.epoch != e.op.epoch) {
@@ -160,6 +166,10 @@ void World::FollowData(int m) {
     }
     return EngineNext(m, d.running ? eng_.Delay(10 * kMs) : eng_.Delay(plan_.start_ms * kMs));
   }
+  if (l.leads && d.exists && !d.broken && d.system == l.system && d.log.end > l.log.end &&
+      logs_.Number(d.log) >= logs_.Number(l.log))
+    return EngineFail(m, "it is ahead of the standby leader");
+  if (l.leads) CheckDiscard(m, l.log);
   e.file = KeepOlder(m);
   KillDb(m, false);
   n.db.dead = false;

@@ -21,6 +21,7 @@
 //   steps, one request at a time, no epoch that the disk does not know
 // - passed_over: In-memory data: the new primary has at least as much of the newest term as anyone who
 //   answered and whose process survived
+// - early_token, two_sites, lost_in_move, discarded, empty_follower: X1-X3, see sites.cc
 // - liveness: After the last fault, within 6 leases + 40 s + per member (clone + rewind + 3 starts) + 3
 //   times the longest replay, one primary acknowledges and all others stream for 5 s. In some runs the
 //   primary stays dead, and the rest must recover if record and disks allow it
@@ -46,6 +47,7 @@ World::EpochInfo& World::Info(Epoch e) {
 }
 
 void World::Fail(const char* invariant, std::string detail) {
+  if (site_ == 1) return other_->Fail(invariant, "second site: " + detail);
   if (!violation_.invariant.empty()) return;
   violation_ = {invariant, std::move(detail), now_};
   Trace(-1, "VIOLATION %s: %s", invariant, violation_.detail.c_str());
@@ -59,10 +61,18 @@ bool World::Protected(Epoch epoch) const {
          epochs_[i].durability != Durability::kAsync;
 }
 
+// Its shim or its machine was paused across the deadline.
+bool World::PastDeadline(int m) const {
+  const Node& n = nodes_[m];
+  if (n.db.paused) return true;  // it acknowledges nothing at this instant
+  return n.shim.armed && n.shim.deadline <= now_ && (n.shim.paused || n.shim.pause_end >= n.shim.deadline);
+}
+
 // At most one member can acknowledge at an instant. Under async the deadline bounds it, so it may fail only
 // when a shim was paused across its deadline.
 void World::CheckAckers() {
   dirty_ = false;
+  if (other_ != nullptr) CheckSiteAckers();
   int first = -1;
   for (int m = 0; m < plan_.members; m++) {
     Database& d = nodes_[m].db;
@@ -79,9 +89,7 @@ void World::CheckAckers() {
     first = young;
     const Node& o = nodes_[old];
     if (!Protected(o.db.epoch)) {
-      if (o.db.paused) continue;  // it acknowledges nothing at this instant
-      const bool late = o.shim.armed && o.shim.deadline <= now_;
-      if (late && (o.shim.paused || o.shim.pause_end >= o.shim.deadline)) continue;
+      if (PastDeadline(old)) continue;
       if (forced_until_ >= now_ && plan_.takeover == 0) continue;
     }
     Fail("two_ackers", o.name + " under epoch " + std::to_string(o.db.epoch) + " and " + nodes_[young].name +
@@ -181,7 +189,8 @@ void World::CheckSets(const char* when) {
 void World::CheckEngine(int m, const election::EngineRequest& op) {
   const Node& n = nodes_[m];
   const bool opens = op.op == EngineOp::kPromote || op.op == EngineOp::kReopen;
-  const bool acts = opens || op.op == EngineOp::kBootstrap || op.op == EngineOp::kFollow;
+  const bool acts = opens || op.op == EngineOp::kBootstrap || op.op == EngineOp::kFollow ||
+                    op.op == EngineOp::kLeadStandbys;
   if (acts && n.durable.fenced && n.state.memory.fenced)
     Fail("acts_fenced", n.name + " starts its database although it is fenced");
   if (opens && op.memory.max_epoch < op.epoch)

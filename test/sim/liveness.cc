@@ -11,7 +11,7 @@ using election::Durability;
 void World::HealAll() {
   live_phase_ = true;
   Trace(-1, "WORLD heals: all faults end");
-  store_down_ = store_slow_ = net_bad_ = 0;
+  store_down_ = store_slow_ = net_bad_ = link_slow_ = 0;
   int64_t replay = 0;
   for (int m = 0; m < plan_.members; m++) {
     replay = std::max(replay, ReplayTime(ToReplay(m) + static_cast<uint64_t>(plan_.checkpoint)));
@@ -19,7 +19,7 @@ void World::HealAll() {
   }
   for (int a = 0; a < kMaxNodes; a++) {
     store_mute_[a] = store_zombie_[a] = watch_broken_[a] = cut_store_[a][0] = cut_store_[a][1] =
-        wal_slow_[a] = engine_bad_[a] = disk_full_[a] = 0;
+        wal_slow_[a] = engine_bad_[a] = disk_full_[a] = cut_link_[a] = 0;
     for (int b = 0; b < kMaxNodes; b++) cut_agent_[a][b] = cut_db_[a][b] = 0;
   }
   plan_.msg_loss_pm = plan_.msg_slow_pm = plan_.store_lost_pm = plan_.store_mute_pm = plan_.store_zombie_pm =
@@ -27,7 +27,7 @@ void World::HealAll() {
   plan_.store_slow_pm = plan_.engine_fail_pm = plan_.wal_slow_pm = 0;
   if (plan_.live != 0) KillForGood();
   for (int m = 0; m < plan_.members; m++) {
-    if ((gone_ >> m & 1) != 0) continue;
+    if ((gone_ >> m & 1) != 0 || Foreign()) continue;
     Node& n = nodes_[m];
     for (int w = 2; w >= 0; w--) {
       n.pauses[w] = std::min(n.pauses[w], 1);
@@ -54,6 +54,7 @@ void World::HealAll() {
   // See `liveness` in invariants.cc: six leases, and for each member the time of a clone and three starts.
   live_bound_ = 6 * lease + plan_.members * (plan_.clone_ms + plan_.rewind_ms + 3 * plan_.start_ms) * kMs +
                 40 * kSec + 3 * replay;
+  if (other_ != nullptr) live_bound_ *= 3;  // one site after the other, and people between them
   Push(now_ + kSec, Ev::kPhase, -1);
 }
 
@@ -162,7 +163,8 @@ bool World::KillForGood() {
 
 void World::CheckLive() {
   std::string why;
-  if (Good(&why)) {
+  if (site_ == 1) {  // the first site judges both
+  } else if (other_ != nullptr ? GoodSites(&why) : Good(&why)) {
     if (good_since_ < 0) good_since_ = now_;
     if (now_ - good_since_ >= 5 * kSec) {  // and it stays so
       stats_.converge_ns = std::max(stats_.converge_ns, good_since_ - live_since_);
@@ -180,7 +182,11 @@ void World::CheckLive() {
       return Fail("liveness",
                   why + " " + std::to_string((now_ - live_since_) / kSec) + " s after the last fault");
   }
-  PutRight();
+  if (Foreign())
+    PutForeignRight();
+  else
+    PutRight();
+  if (other_ != nullptr && !Foreign()) PutSitesRight();
   Push(now_ + kSec, Ev::kPhase, -1);
 }
 

@@ -151,6 +151,12 @@ void Print(const Options& o, const Totals& t, uint64_t found) {
               static_cast<double>(t.events) / t.wall, t.sim_hours, t.sim_hours * 3600 / t.wall,
               static_cast<U>(t.faults), static_cast<U>(t.opens), static_cast<U>(t.acks),
               static_cast<U>(t.kills), t.converge_max, static_cast<U>(found));
+  if (o.json || t.proven + t.flagged == 0) return;
+  std::printf(
+      "%llu promotions with proof, %llu with a flag, %llu tokens given back, %llu sites superseded, %llu "
+      "rejoined\n",
+      static_cast<U>(t.proven), static_cast<U>(t.flagged), static_cast<U>(t.given_back),
+      static_cast<U>(t.superseded), static_cast<U>(t.rejoined));
 }
 
 int Batch(const Options& o, int64_t job) {

@@ -29,6 +29,7 @@ bool ReadFault(std::istringstream& in, Plan* plan) {
   int target = 0;
   Fault f;
   if (!(in >> f.at_ms >> kind >> target >> f.dur_ms >> trigger >> f.delay_ms >> f.r)) return false;
+  if (!(in >> f.site)) f.site = 0;
   const int k = Find(kFaultNames, kind), t = Find(kMomentNames, trigger);
   if (k < 0 || t < 0 || target < kOtherTarget || target >= kMaxNodes) return false;
   f.kind = static_cast<FaultKind>(k);
@@ -62,11 +63,11 @@ std::string PlanToText(const Plan& plan) {
 #define X(n, d) out << #n << " " << plan.n << "\n";
   MAINSTAY_SIM_FIELDS(X)
 #undef X
-  out << "# fault at_ms kind target dur_ms trigger delay_ms r   (target -1 primary, -2 who reached the "
+  out << "# fault at_ms kind target dur_ms trigger delay_ms r site   (target -1 primary, -2 who reached the "
          "moment, -3 a voter, -4 another)\n";
   for (const Fault& f : plan.faults) {
     out << "fault " << f.at_ms << " " << ToString(f.kind) << " " << static_cast<int>(f.target) << " "
-        << f.dur_ms << " " << ToString(f.trigger) << " " << f.delay_ms << " " << f.r << "\n";
+        << f.dur_ms << " " << ToString(f.trigger) << " " << f.delay_ms << " " << f.r << " " << f.site << "\n";
   }
   return out.str();
 }
@@ -139,6 +140,9 @@ const char* BugName(election::Bug m) {
       "LogIsThere",
       "CopyInMemory",
       "FullIsSaved",
+      "EarlyToken",
+      "TokenTwice",
+      "AnyEnd",
   };
   static_assert(sizeof(kNames) / sizeof(kNames[0]) == static_cast<size_t>(election::Bug::kCount),
                 "a bug has no name here");

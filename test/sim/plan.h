@@ -15,6 +15,8 @@
 namespace mainstay::sim {
 
 inline constexpr int kMaxNodes = 7;
+// Plan::source: what the first site is. The second is a cluster that begins as its follower.
+inline constexpr int kMainstaySource = 1, kForeignSource = 2;
 
 // name, default
 // clang-format off
@@ -29,7 +31,7 @@ inline constexpr int kMaxNodes = 7;
                       X(start_ms, 200) X(promote_us, 35000) X(rewind_ms, 1500) X(clone_ms, 4000)             \
                           X(wal_timeout_ms, 5000) X(no_failover, 0) X(priority, 0) X(live, 1) X(bug, 0)      \
                           X(volatile_data, 0) X(gone, 0) X(replay_ups, 0) X(checkpoint, 1) X(sees_end, 0) X(keep_log, 0)    \
-                              X(copy_ms, 0) X(dead_node_ms, 800) X(restore_ms, 0)
+                              X(copy_ms, 0) X(dead_node_ms, 800) X(restore_ms, 0) X(source, 0)
 
 // What can go wrong. `target` and `dur_ms` of the fault say
 // where and for how long; `r` is its private randomness.
@@ -41,7 +43,9 @@ inline constexpr int kMaxNodes = 7;
           X(watch_broken) X(delete_lock) X(edit_lock) X(restore_lock) X(net_bad) X(wal_slow) X(engine_bad) \
               X(switchover) X(failover) X(failover_force) X(pause) X(resume) X(durability) X(fence)        \
                   X(forget) X(shutdown) X(add_member) X(tags) X(power_cut) X(disk_full) X(replay_held) \
-                      X(restore_data) X(db_demote)
+                      X(restore_data) X(db_demote) X(cut_link) X(link_slow) X(promote) X(promote_force)      \
+                          X(promote_stopped) X(demote) X(demote_force) X(source_stop) X(source_crash)        \
+                              X(source_fork) X(source_follows)
 
 enum class FaultKind : uint8_t {
 #define X(n) n,
@@ -57,7 +61,8 @@ const char* ToString(FaultKind kind);
   X(none)                                                                                                    \
   X(freeze_sent)                                                                                             \
   X(frozen) X(acquire_sent) X(acquired) X(promoting) X(opened) X(sync_set) X(sync_settled) X(voters_changed) \
-      X(stopping) X(released) X(fence_killed) X(renew_sent) X(lost_lock) X(copied)
+      X(stopping) X(released) X(fence_killed) X(renew_sent) X(lost_lock) X(copied) X(promote_begun)          \
+          X(demote_begun) X(site_sent) X(site_recorded) X(token_shown) X(rejoining)
 
 enum class Moment : uint8_t {
 #define X(n) n,
@@ -82,6 +87,7 @@ struct Fault {
   Moment trigger = Moment::none;  // armed at `at_ms`, strikes `delay_ms` after the next such moment
   int32_t delay_ms = 0;
   uint32_t r = 0;
+  int site = 0;
 };
 
 struct Plan {

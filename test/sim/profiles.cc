@@ -40,6 +40,7 @@ struct Profile {
   int storage_pm = 0;    // share of the runs whose databases replay, recycle and copy as real ones do
   int replay_ms = 8000;  // at most, from one checkpoint to the next
   int gone_pm = 0;       // share of the runs in which the primary that is there at the end dies for good
+  int source = 0;        // Plan::source
   std::vector<Weight> weights;
   std::vector<Moment> moments;  // empty: all
 };
@@ -170,6 +171,24 @@ void AddStorage(std::vector<Profile>& p) {
   p.push_back({.name = "everything", .members_lo = 2, .members_hi = 5, .per_minute = 20, .storage_pm = 500,
                .weights = Plus(Everything(), {{K::shim_pause, 8}, {K::machine_pause, 8}})});
 }
+
+// Two sites. Without a flag X1-X3 hold at every moment, so most profiles have none.
+void AddSites(std::vector<Profile>& p) {
+  const std::vector<Weight> moves = {{K::promote, 30}, {K::demote, 40}, {K::promote, 30, Moment::token_shown}, {K::demote, 8, Moment::token_shown}, {K::cut_link, 10}, {K::link_slow, 8}};
+  const std::vector<Weight> flags = {{K::promote_force, 25}, {K::demote_force, 15}, {K::promote_stopped, 5}, {.kind = K::cut_link, .weight = 20, .lo_ms = 3000, .hi_ms = 20000, .r = 2}};
+  const std::vector<Moment> moments = {Moment::promote_begun, Moment::demote_begun, Moment::site_sent, Moment::site_recorded, Moment::site_recorded, Moment::token_shown,
+      Moment::rejoining, Moment::stopping, Moment::promoting, Moment::opened, Moment::acquired};
+  const auto add = [&](const char* name, int source, int per_minute, int first_ms, const std::vector<Weight>& weights) {
+    p.push_back({.name = name, .members_lo = 2, .members_hi = 4, .seconds_hi = 150, .per_minute = per_minute, .aimed_pm = 400, .fast_pm = 800, .first_ms = first_ms, .storage_pm = 300,
+                 .source = source, .weights = weights, .moments = moments});
+  };
+  add("sites", kMainstaySource, 30, 2000, Plus(Plus(Everything(), moves), {{K::shim_pause, 3}, {K::machine_pause, 3}, {K::restore_data, 2}}));
+  add("moves", kMainstaySource, 40, 15000, Plus(moves, {{K::node_death, 8}, {K::crash_mid_step, 8}, {K::pause_mid_step, 5}, {K::db_crash, 5}, {K::wal_slow, 10}, {K::switchover, 5}, {K::isolate, 5}}));
+  add("records", kMainstaySource, 40, 15000, Plus(moves, {{K::delete_lock, 12}, {K::edit_lock, 4}, {K::restore_lock, 8}, {K::store_zombie, 10}, {K::store_mute, 8}, {K::node_death, 8}, {K::agent_crash, 6}, {K::isolate, 5}}));
+  add("flags", kMainstaySource, 30, 15000, Plus(Plus(Everything(), moves), flags));
+  add("foreign", kForeignSource, 20, 2000, Plus(Plus(Everything(), moves), {{K::promote_stopped, 15}, {K::promote_force, 5}, {K::demote_force, 10},
+      {K::source_stop, 20}, {K::source_crash, 10}, {K::source_fork, 20}, {K::source_follows, 15}}));
+}
 // clang-format on
 
 std::vector<Profile> Make() {
@@ -177,6 +196,7 @@ std::vector<Profile> Make() {
   AddGeneral(all);
   AddAimed(all);
   AddStorage(all);
+  AddSites(all);
   return all;
 }
 
@@ -354,6 +374,11 @@ Plan MakePlan(uint64_t seed, const std::string& name) {
     p.faults.push_back(x);
   }
   DrawStorage(seed, f, &p);
+  p.source = f.source;
+  for (Fault& x : p.faults) {
+    if (p.source == kMainstaySource) x.site = static_cast<int>(ends.Below(2));
+    if (p.source == kForeignSource) x.site = x.kind < K::source_stop ? 1 : 0;
+  }
   std::stable_sort(p.faults.begin(), p.faults.end(),
                    [](const Fault& a, const Fault& b) { return a.at_ms < b.at_ms; });
   return p;

@@ -144,6 +144,11 @@ void Totals::Add(const Outcome& o) {
   older_data += o.stats.older_data;
   full += o.stats.full;
   restored += o.stats.restored;
+  proven += o.stats.proven;
+  flagged += o.stats.flagged;
+  given_back += o.stats.given_back;
+  superseded += o.stats.superseded;
+  rejoined += o.stats.rejoined;
   sim_hours += static_cast<double>(o.stats.sim_ns) / 3.6e12;
   converge_max = std::max(converge_max, static_cast<double>(o.stats.converge_ns) / 1e9);
 }

@@ -157,6 +157,7 @@ bool World::DiskFull(int m) {
 bool World::SavePersistentState(int m, const election::PersistentState& memory) {
   if (disk_full_[m] > 0 && disk_.Chance(400)) return plan_.InjectedBug() == Bug::kFullIsSaved;
   nodes_[m].durable = memory;
+  nodes_[m].stored_site = std::max(nodes_[m].stored_site, memory.site.since);
   return true;
 }
 

@@ -120,6 +120,7 @@ void World::Commit(int m, std::shared_ptr<const Record> record) {
   info.writers |= 1u << m;
   const bool acquired =
       !r.release.released && (before == nullptr || before->epoch != r.epoch || before->holder != r.holder);
+  if (other_ != nullptr) NoteSite(m, before.get());
   if (acquired) {
     stats_.acquired++;
     CheckTurns();
@@ -206,6 +207,7 @@ void World::RestoreLock(uint32_t r) {
   // Whoever has not seen the newer ones cannot know: what was acknowledged until now is given up, and epochs
   // in use may be granted again (see world.cc).
   heads_.clear();
+  GiveUpWrites();
   for (size_t e = 0; e < epochs_.size(); e++)
     if (epochs_[e].known || epochs_[e].owner >= 0) restored_ = std::max(restored_, static_cast<Epoch>(e) + 1);
   floor_ = std::max(floor_, restored_);

@@ -57,6 +57,9 @@ bool World::Accepts(int p, int s) {
   if (d.recovering) return false;  // first it replays what it has
   const bool same = logs_.Contains(l.log, d.log);
   if (plan_.volatile_data != 0) return same;  // (Redis: histories have names that are drawn)
+  // A standby leader that was rewound may have another history under the same number. The first record then
+  // does not fit the one before it.
+  if (other_ != nullptr && !same && d.conn_epoch != l.epoch) return false;
   if (!logs_.Serves(l.log, logs_.Number(d.log), d.log.end)) return false;
   if (!HasLogFrom(p, d.log.end)) {
     if (plan_.InjectedBug() == Bug::kLogIsThere) return false;  // it asks again and again
@@ -79,8 +82,7 @@ void World::Connect(int s, uint32_t gen) {
   const int p = d.conn_to;
   Database& l = nodes_[p].db;
   Push(now_ + db_.Delay(300 * kMs), Ev::kConnect, s, -1, gen);
-  if (CutDb(s, p) || CutDb(p, s) || !nodes_[p].node_up || !l.running || !l.writable || l.paused ||
-      l.system != d.system)
+  if (CutDb(s, p) || CutDb(p, s) || !nodes_[p].node_up || !l.Serves() || l.paused || l.system != d.system)
     return;
   if (!Accepts(p, s)) return;
   // Redis' replicas log in as users of an epoch: an opening takes away those of all others.

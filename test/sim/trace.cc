@@ -9,9 +9,14 @@ namespace mainstay::sim {
 using election::DbState;
 using election::Verdict;
 
+static const char* const kOps[] = {"found",         "follow",        "freeze",    "promote",    "reopen",
+                                   "set-sync",      "stop",          "kill",      "checkpoint", "remember",
+                                   "lead-standbys", "follow-source", "ask-source"};
+
+// The members of the second site have capitals.
 void World::Trace(int m, const char* format, ...) {
   if (trace_ == nullptr) return;
-  std::fprintf(trace_, "%10.4f %s ", static_cast<double>(now_) / 1e9, m < 0 ? "-" : nodes_[m].name.c_str());
+  std::fprintf(trace_, "%10.4f %c ", static_cast<double>(now_) / 1e9, m < 0 ? "-="[site_] : "aA"[site_] + m);
   va_list args;
   va_start(args, format);
   std::vfprintf(trace_, format, args);
@@ -20,8 +25,6 @@ void World::Trace(int m, const char* format, ...) {
 }
 
 void World::TraceEvent(int m, const election::Event& e) {
-  static const char* const kOps[] = {"found",    "follow", "freeze", "promote",    "reopen",
-                                     "set-sync", "stop",   "kill",   "checkpoint", "remember"};
   static const char* const kOutcomes[] = {"ok", "conflict", "not-found", "unknown", "unreadable"};
   static const char* const kStore[] = {"read", "create", "update"};
   if (const auto* s = std::get_if<election::StoreDone>(&e)) {
@@ -47,8 +50,6 @@ void World::TraceEvent(int m, const election::Event& e) {
 }
 
 void World::TraceAction(int m, const election::Action& a) {
-  static const char* const kOps[] = {"found",    "follow", "freeze", "promote",    "reopen",
-                                     "set-sync", "stop",   "kill",   "checkpoint", "remember"};
   if (const auto* d = std::get_if<election::Decision>(&a)) {
     Trace(m, "[%s] %s (%s)", d->row, d->sentence, d->facts.c_str());
   } else if (const auto* e = std::get_if<election::EngineRequest>(&a)) {
@@ -123,6 +124,14 @@ void World::PrintStates(FILE* out) const {
     std::fprintf(out, "  no record\n");
   }
   for (int m = 0; m < plan_.members; m++) std::fprintf(out, "  %s\n", StateText(m).c_str());
+  if (other_ != nullptr && record_ != nullptr) {
+    const election::Site& s = record_->site;
+    std::fprintf(out,
+                 "  site: since=%lld following=%d turn=%lld token=%d confirmed=%d end=%llu superseded=%d\n",
+                 static_cast<long long>(s.since), s.following, static_cast<long long>(s.turn),
+                 !s.successor.empty(), s.confirmed, static_cast<unsigned long long>(s.end), s.superseded);
+  }
+  if (second_ != nullptr) second_->PrintStates(out);
 }
 
 // Kept with the data: whose history they are of.
@@ -152,6 +161,8 @@ election::DbReport World::Report(int m) {
     r.offset = d.recovering ? d.replayed : d.told != 0 ? d.told : d.log.end;
     r.timeline = static_cast<uint32_t>(logs_.Number(d.log));
   }
+  r.source = n.source;
+  r.source.streaming = d.Linked();
   if (!d.running) return r;
   r.writable = d.writable;
   r.verdict = Verdict::kOk;
@@ -165,10 +176,10 @@ election::DbReport World::Report(int m) {
     r.streaming_epoch = d.conn_epoch;
   }
   r.stream_at = d.rx_at < 0 ? MonoTime() : Local(m, d.rx_at);
-  if (d.writable) {
+  if (d.Serves()) {
     for (int s = 0; s < plan_.members; s++) {
       const Database::Sender& t = d.tx[s];
-      if (!t.up || t.epoch != d.cfg.epoch) continue;
+      if (!t.up || t.epoch != (d.leads ? d.epoch : d.cfg.epoch)) continue;
       r.standbys.push_back({nodes_[s].name, t.streaming, t.flushed});
     }
   }

@@ -12,6 +12,7 @@
 //             edited, or replaced by an old one (`restore_lock`), which gives up older acknowledgements
 //             and epochs
 //   networks  cut one way or both
+//   sites     in some profiles the cluster has a source: a second cluster, or a plain server (sites.h)
 //   faults    drawn from the seed; a third waits for a critical moment, such as a freeze or a promotion.
 //             Administrators use all verbs
 #include "test/sim/world.h"
@@ -62,8 +63,23 @@ Log Branches::Common(Log a, Log b) const {
   return {};
 }
 
-World::World(const Plan& plan, FILE* trace) : plan_(plan), trace_(trace) {
-  const uint64_t seed = static_cast<uint64_t>(plan.seed);
+World::World(const Plan& plan, FILE* trace) : World(plan, trace, nullptr) {
+  if (plan.source == 0) return;
+  second_.reset(new World(plan, trace, this));
+  other_ = second_.get();
+  if (Foreign()) OpenForeign({}, true);
+}
+
+World::World(const Plan& plan, FILE* trace, World* first)
+    : plan_(plan),
+      trace_(trace),
+      sites_(first != nullptr ? first->sites_ : std::make_shared<Sites>()),
+      logs_(sites_->logs),
+      site_(first != nullptr ? 1 : 0),
+      other_(first),
+      has_source_(first != nullptr) {
+  const uint64_t seed = static_cast<uint64_t>(plan.seed) + (static_cast<uint64_t>(site_) << 40);
+  std::erase_if(plan_.faults, [&](const Fault& f) { return f.site != site_; });
   net_ = Rng(seed, 1), store_ = Rng(seed, 2), eng_ = Rng(seed, 3), db_ = Rng(seed, 4), fault_ = Rng(seed, 5),
   disk_ = Rng(seed, 6), syn_ = Rng(seed, 7);
   Build();
@@ -83,7 +99,7 @@ void World::Build() {
     n.name = std::string(1, static_cast<char>('a' + m));
     n.rate = (fault_.Unit() * 2 - 1) * static_cast<double>(plan_.rate_ppm) * 1e-6;
     n.offset = fault_.Between(10, 100000) * kSec;
-    if (m < plan_.initial) {
+    if (m < plan_.initial && !Foreign()) {
       n.member = n.node_up = true;
       Push(fault_.Between(0, 500) * kMs, Ev::kAgentStart, m);
     }
@@ -156,16 +172,30 @@ bool World::Defer(const Item& it) {
   return true;
 }
 
+void World::RunNext() {
+  std::pop_heap(queue_.begin(), queue_.end());
+  Item it = queue_.back();
+  queue_.pop_back();
+  now_ = it.t;
+  if (other_ != nullptr) other_->now_ = now_;
+  if (Defer(it)) return;
+  stats_.events++;
+  Dispatch(it);
+  if (dirty_) CheckAckers();
+}
+
 void World::Run(uint64_t max_steps) {
   while (!done_ && !queue_.empty() && stats_.steps < max_steps) {
-    std::pop_heap(queue_.begin(), queue_.end());
-    Item it = queue_.back();
-    queue_.pop_back();
-    now_ = it.t;
-    if (Defer(it)) continue;
-    stats_.events++;
-    Dispatch(it);
-    if (dirty_) CheckAckers();
+    const bool second =
+        second_ != nullptr && !second_->queue_.empty() && second_->queue_.front().t < queue_.front().t;
+    (second ? *second_ : *this).RunNext();
+  }
+  if (second_ != nullptr) {
+    for (const auto count :
+         {&Stats::steps, &Stats::events, &Stats::opens, &Stats::acks, &Stats::faults, &Stats::kills,
+          &Stats::proven, &Stats::flagged, &Stats::given_back, &Stats::superseded, &Stats::rejoined})
+      stats_.*count += second_->stats_.*count;
+    Mix(second_->stats_.hash);
   }
   stats_.sim_ns = now_;
   Mix(static_cast<uint64_t>(now_));
@@ -206,6 +236,7 @@ void World::Dispatch(Item& it) {
     case Ev::kConnect: Connect(m, it.gen); break;
     case Ev::kRxCheck: RxCheck(m, it.gen); break;
     case Ev::kTxCheck: TxCheck(m, it.n, it.gen); break;
+    case Ev::kLink: StreamLink(m, it.gen); break;
     case Ev::kSettle: Settle(m, it.n, it.gen); break;
     case Ev::kStoreArrive: StoreArrive(it.slot); break;
     case Ev::kAgentStart: StartAgent(m); break;

@@ -4,7 +4,8 @@
 //
 // What is simulated and what every fault means: world.cc. Units:
 // nanoseconds of real (simulated) time unless a value is said to be of a
-// member's own clock. Thread rules: one World per thread; Worlds share nothing.
+// member's own clock. Thread rules: one World per thread. With Plan::source, it has a second World as the other
+// site (sites.h); other Worlds share nothing.
 #ifndef MAINSTAY_TEST_SIM_WORLD_H_
 #define MAINSTAY_TEST_SIM_WORLD_H_
 
@@ -12,126 +13,20 @@
 #include <cstdio>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/election/core.h"
 #include "test/sim/database.h"
+#include "test/sim/node.h"
 #include "test/sim/plan.h"
 #include "test/sim/rng.h"
+#include "test/sim/sites.h"
 
 namespace mainstay::sim {
-
-using election::Record;
-
-enum class Ev : uint8_t {
-  // of the agent: wait while it is paused
-  kWake,
-  kDeliver,
-  kStoreTimeout,
-  kRpcTimeout,
-  kHeartbeat,
-  kProbe,
-  kNodeProbe,
-  kEngine,
-  kEngineTimeout,
-  kRun,
-  // of the shim
-  kShimArm,
-  kShimTimer,
-  // of the database
-  kWrite,
-  kOpen,
-  kWal,
-  kWalReply,
-  kWalClosed,
-  kConnect,
-  kRxCheck,
-  kTxCheck,
-  kSettle,
-  // of the world
-  kStoreArrive,
-  kAgentStart,
-  kNodeGone,
-  kNodeBack,
-  kFault,
-  kFaultEnd,
-  kPhase,
-  kWatch,
-};
-
-struct Item {
-  int64_t t = 0;
-  uint64_t seq = 0;
-  int64_t x = 0;
-  uint32_t gen = 0;
-  int32_t slot = -1;
-  Ev kind = Ev::kPhase;
-  int8_t m = -1, n = -1;
-  bool operator<(const Item& o) const { return t != o.t ? t > o.t : seq > o.seq; }
-};
-
-struct StoreCall {
-  int m = 0;
-  uint32_t gen = 0;
-  uint64_t id = 0;
-  election::StoreOp op = election::StoreOp::kRead;
-  std::shared_ptr<const Record> record;
-  uint64_t if_version = 0;
-  bool used = false;
-};
-
-struct Rpc {
-  uint64_t ask = 0;
-  int8_t to = 0;
-  bool promise = false;
-  Epoch epoch = 0;
-};
-
-struct EngineRun {
-  bool active = false;
-  election::EngineRequest op;
-  int stage = 0;
-  uint32_t gen = 0;
-  int64_t deadline = 0;
-  int leader = -1;
-  Log goal;
-  OlderData file;  // on the disk while a copy is made
-};
-
-struct Node {
-  int index = 0;
-  std::string name;
-  double rate = 0;
-  int64_t offset = 0;
-  bool member = false;  // takes part (was added)
-  bool node_up = false;
-  bool leaving = false;  // was asked to shut down
-  // agent
-  bool agent_up = false, agent_paused = false;
-  uint32_t agent_gen = 0, wake_gen = 0, nonce = 0;
-  int trip = 0;  // crash or pause after that many more actions
-  bool trip_crash = false;
-  int64_t trip_ms = 0;
-  std::shared_ptr<const election::Settings> settings;
-  election::State state;
-  election::PersistentState durable;
-  std::vector<Item> deferred;
-  std::vector<election::Action> actions;  // left over from a pause in the middle
-  uint64_t store_id = 0;
-  int64_t store_sent = 0;                 // own clock
-  int64_t store_sent_ok = INT64_MIN / 2;  // latest send time of an acknowledged write, own clock
-  int64_t promise_sent = INT64_MIN / 2;
-  std::vector<Rpc> rpcs;
-  EngineRun engine;
-  int64_t last_step = 0;
-  int burst = 0;
-  Shim shim;
-  Database db;
-  std::vector<Item> db_deferred, shim_deferred;
-  int pauses[3] = {0, 0, 0};  // nested pauses of agent, shim, database
-};
 
 struct Violation {
   std::string invariant;  // "" = none
@@ -146,6 +41,9 @@ struct Stats {
   // log was gone at its primary, one with another history under the same timeline number, older data brought
   // back by a power cut, an opening that the disk did not take.
   uint64_t replaying = 0, recycled = 0, same_number = 0, older_data = 0, full = 0, restored = 0;
+  // Between two sites: promotions with proof and with a flag, tokens given back, sites that closed by themselves,
+  // rewinds and clones from the source.
+  uint64_t proven = 0, flagged = 0, given_back = 0, superseded = 0, rejoined = 0;
   int64_t sim_ns = 0;
   int64_t converge_ns = 0;
   uint64_t hash = 1469598103934665603u;
@@ -173,7 +71,9 @@ class World {
  private:
   friend class Inspector;
   // ---- world.cc: queue, clocks, agent ----
+  World(const Plan& plan, FILE* trace, World* first);
   void Build();
+  void RunNext();
   void Push(int64_t t, Ev kind, int m, int n = -1, uint32_t gen = 0, int32_t slot = -1, int64_t x = 0);
   void Dispatch(Item& it);
   bool Defer(const Item& it);
@@ -235,6 +135,40 @@ class World {
   void Copy(int m, const Database& from);
   void FollowData(int m);
   void EndCopy(int m);
+  // ---- source.cc ----
+  bool Reaches(int m, int host) const;
+  int SourceHost(int m);
+  election::SourceReport AskHost(int m, int host) const;
+  void PollSource(int m);
+  void Attach(int m, int host);
+  void StreamLink(int m, uint32_t gen);
+  void ReceiveLink(int m);
+  bool OtherSiteLacksEnd(int m) const;
+  void DoCloneSource(int m);
+  void DoLeadStandbys(int m);
+  void DoFollowSource(int m);
+  void DoDiscard(int m);
+  void DoAskSource(int m);
+  // ---- sites.cc ----
+  void ConfigureSource();
+  void NoteDecision(int m, std::string_view row);
+  void NoteSite(int m, const Record* before);
+  void Show(int m);
+  void CheckSiteOpens(int m);
+  void CheckSiteAckers();
+  void CheckDiscard(int m, Log upstream);
+  void GiveUpWrites();
+  bool Following() const { return record_ != nullptr && record_->site.following; }
+  bool GoodFollower(std::string* why) const;
+  bool GoodSites(std::string* why) const;
+  void Move(election::AdminKind kind, bool accept_loss, bool source_stopped = false);
+  void PutSitesRight();
+  // ---- foreign.cc ----
+  bool Foreign() const { return plan_.source == kForeignSource && site_ == 0; }
+  void OpenForeign(Log from, bool branch);
+  void StopForeign(bool clean);
+  void BeginForeign(const Fault& f);
+  void PutForeignRight();
   // ---- shim.cc ----
   bool EngineArmed(int m);
   void ShimArm(int m, int64_t until_local, Epoch epoch);
@@ -291,6 +225,7 @@ class World {
   void Begin(const Fault& f, int m, int n);
   void BeginMember(const Fault& f, int m, int64_t dur);
   void BeginNet(const Fault& f, int m, int n);
+  void ChangeLink(const Fault& f, int m, int by);
   static int FullOn(const Fault& f, int m, int member);
   void End(const Fault& f, int m, int n);
   int Resolve(const Fault& f) const;
@@ -300,6 +235,7 @@ class World {
   void LoseDisk(int m);
   void ReviveNode(int m);
   void Reached(Moment moment, int m);
+  void StrikeArmed(Moment moment, int m);
   int Primary() const;
   bool CutAgent(int a, int b) const { return cut_agent_[a][b] > 0 || !nodes_[b].node_up; }
   bool CutDb(int a, int b) const { return cut_db_[a][b] > 0; }
@@ -310,6 +246,7 @@ class World {
   // ---- invariants.cc ----
   void Fail(const char* invariant, std::string detail);
   void CheckAckers();
+  bool PastDeadline(int m) const;
   void CheckStep(int m, const election::Event& event, Epoch open_before, bool lead_before,
                  MonoTime permit_before);
   void CheckOpen(int m);
@@ -348,7 +285,18 @@ class World {
   std::vector<int32_t> calls_free_;
   std::vector<Node> nodes_;
   Rng net_, store_, eng_, db_, fault_, disk_, syn_;
-  Branches logs_;
+  std::shared_ptr<Sites> sites_;
+  Branches& logs_;
+  // the other site
+  int site_ = 0;
+  World* other_ = nullptr;
+  std::unique_ptr<World> second_;
+  bool has_source_ = false;
+  int cut_link_[kMaxNodes] = {}, link_slow_ = 0;  // between these members and the other site
+  std::map<Epoch, uint32_t> demoted_with_;        // the members, by Site::since
+  int last_opened_ = -1;
+  Log acked_;  // by the database that was opened last
+  Log kept_;   // of that, what the site had when it began to follow (X3)
   // the store
   bool present_ = false, damaged_ = false;
   std::shared_ptr<const Record> record_;

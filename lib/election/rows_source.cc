@@ -1,0 +1,395 @@
+// A cluster that follows an outside source, and its way in and out of that (rows source.*, promote.*,
+// demote.*; rules X1-X3: docs/ARCHITECTURE.md).
+//
+// The holder of such a cluster is its standby leader. It is in kPrimary like any holder, but its database is a
+// standby that streams from the source. Every change of Record::site takes the same steps: a row puts it into
+// State::next_site, source.term records it under a new epoch, and only then the database changes its role.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/strings.h"
+#include "lib/election/injected_bug.h"
+#include "lib/election/rows_internal.h"
+
+namespace mainstay::election {
+namespace {
+
+// The most that a failover at the source may take back without an administrator: one segment of WAL.
+constexpr uint64_t kMaxFork = uint64_t{16} << 20;
+
+bool AsksToMove(const State& s) {
+  return s.admin && (s.admin->kind == AdminKind::kPromote || s.admin->kind == AdminKind::kDemote);
+}
+
+bool Promotes(const State& s) { return s.admin && s.admin->kind == AdminKind::kPromote; }
+
+bool Demoting(const State& s) { return AsksToMove(s) && !Promotes(s) && s.admin->begun; }
+
+// An attempt to reach the source gives way; a rewind does not.
+bool EngineFree(const State& s) {
+  return EngineIdle(s) || (s.engine.op == EngineOp::kFollowSource && !s.engine.discard);
+}
+
+bool Leaving(const State& s) { return s.shutdown || s.memory.fenced; }
+
+bool Judged(const State& s) { return AsksToMove(s) && s.admin->findings && !s.admin->begun && !s.next_site; }
+
+std::string Refusal(const Context& c) {
+  const SourceFindings& f = *c.s.admin->findings;
+  return Promotes(c.s) ? RefusePromotion(c.s, f) : RefuseDemotion(c, f);
+}
+
+bool Recorded(const State& s) {
+  return s.next_site && s.next_site->since != 0 && s.view->site.since == s.next_site->since;
+}
+
+std::string NewSiteId(const State& s) {
+  return absl::StrCat(absl::Hex(Fnv1a64(s.set->identity, Fnv1a64(s.set->cluster)), absl::kZeroPad16));
+}
+
+void Intend(Context& c, Site site) {
+  if (site.id.empty()) site.id = NewSiteId(c.s);
+  site.since = 0;
+  c.s.next_site = std::move(site);
+}
+
+bool StandbyLeaderIdle(const State& s) {
+  return s.standby_leader && s.view->site.following && !s.next_site && EngineIdle(s) && !s.shutdown &&
+         s.db.state == DbState::kRunning;
+}
+
+bool ShownAsRecorded(const State& s) {
+  return s.standby_leader->shown == ShownSite(s) &&
+         s.applied_key == SyncKey(s.set->self.name, s.view->epoch, {}, s.view->members);
+}
+
+void StartFollowing(Context& c, bool discard) {
+  EngineRequest op;
+  op.op = EngineOp::kFollowSource;
+  op.epoch = c.s.view->epoch;
+  op.discard = discard;
+  StartEngine(c, std::move(op));
+}
+
+// X3: what this cluster acknowledged itself may exist nowhere else.
+bool MayDiscard(const State& s, const SourceFindings& f) {
+  if (f.harmless || (Demoting(s) && s.admin->force)) return true;
+  const Site& site = s.view->site;
+  return !site.superseded && f.shared >= site.end && f.own_end - std::min(f.own_end, f.shared) <= kMaxFork;
+}
+
+}  // namespace
+
+Site FirstSite(const State& s) { return {.id = NewSiteId(s), .since = s.attempt.epoch, .following = true}; }
+
+Site ShownSite(const State& s) {
+  Site site = s.view != nullptr ? s.view->site : s.memory.site;
+  if (!site.confirmed && !InjectedBug(Bug::kEarlyToken)) site.successor.clear();  // X1
+  return site;
+}
+
+void IngestSourceDone(Context& c, const EngineDone& e, const EngineRequest& op) {
+  State& s = c.s;
+  if (op.op == EngineOp::kAskSource) {
+    if (!AsksToMove(s) || s.admin->ask != op.id) return;
+    if (e.ok) {
+      s.admin->findings = e.findings;
+    } else {
+      FinishAdminRequest(c, AdminStatus::kFailed, "nothing was changed: " + e.detail);
+    }
+    return;
+  }
+  if (!s.standby_leader) return;
+  StandbyLeader& leader = *s.standby_leader;
+  // The server needs a moment to connect, and tries again by itself meanwhile.
+  Retry(c, &leader.next_attempt, e.ok ? 4 : leader.attempts);
+  leader.attempts++;
+  if (e.ok && op.discard) s.memory.lineage = s.open_epoch = op.epoch;  // S6: it is another log now
+  if (e.ok || !e.findings.diverged || s.next_site || !MayDiscard(s, e.findings)) return;
+  leader.rejoins = true;
+  Intend(c, {.id = s.view->site.id, .following = true, .turn = s.view->site.turn});
+}
+
+// ---- the change of the record ----
+
+bool SiteTermDue(const Context& c) {
+  const State& s = c.s;
+  if (!s.next_site || Recorded(s) || !MayWrite(c) || Leaving(s)) return false;
+  if (!s.next_site->following) return s.saved.promised > s.view->epoch;
+  return !s.handover || (StoppedForHandover(s) && (s.demotion->log_end || s.next_site->superseded));
+}
+
+void ActSiteTerm(Context& c) {
+  State& s = c.s;
+  Site& site = *s.next_site;
+  if (s.handover && !site.superseded) site.end = s.demotion->log_end->offset;
+  site.since = site.following ? std::max(s.view->epoch, s.memory.max_epoch) + 1 : s.saved.promised;
+  Record r = NewTerm(c, site.since);
+  r.site = site;
+  r.durability = site.following ? Durability::kAsync : WantedDurability(s);
+  c.facts += site.following ? ", following" : ", accepting writes";
+  Write(c, std::move(r), Purpose::kAcquire);
+}
+
+bool SiteRecorded(const Context& c) { return Recorded(c.s) && (!c.s.handover || StoppedForHandover(c.s)); }
+
+void ActSiteRecorded(Context& c) {
+  State& s = c.s;
+  s.next_site.reset();
+  c.out.push_back(Notify{"", true, false});
+  if (!s.handover) return;
+  SetPhase(c, Phase::kOpening);
+  s.opening->in_place = true;
+}
+
+// ---- mainstay promote, mainstay demote ----
+
+bool SourceToAsk(const Context& c) {
+  const State& s = c.s;
+  return AsksToMove(s) && !s.admin->findings && !s.next_site && EngineFree(s) &&
+         s.db.state == DbState::kRunning;
+}
+
+void ActAskSource(Context& c) {
+  StartEngine(c, EngineOp::kAskSource, c.s.view->epoch);
+  c.s.admin->ask = c.s.engine.id;
+}
+
+bool MoveRefused(const Context& c) { return Judged(c.s) && (c.s.admin->dry_run || !Refusal(c).empty()); }
+
+void ActRefuseMove(Context& c) {
+  const std::string refusal = Refusal(c);
+  c.facts = refusal.empty() ? "a dry run" : refusal;
+  if (!refusal.empty()) return FinishAdminRequest(c, AdminStatus::kRefused, refusal);
+  FinishAdminRequest(c, AdminStatus::kDone,
+                     Promotes(c.s) ? "the cluster could be promoted now; " + LastWrite(*c.s.admin->findings)
+                                   : "the cluster could be demoted now");
+}
+
+bool PromoteAsked(const Context& c) { return Judged(c.s) && Promotes(c.s); }
+
+void ActPromote(Context& c) {
+  State& s = c.s;
+  const SourceFindings& f = *s.admin->findings;
+  const Site& own = s.view->site;
+  // Without a token the turn must pass the source's, so that the source steps back when it returns.
+  const bool token = TokenIsForUs(own, f.source);
+  const int64_t turn = std::max(own.turn, f.source.site.turn) + (token ? 0 : 1);
+  c.facts = absl::StrCat(s.admin->force ? "an administrator accepted a loss" : "the source has stopped",
+                         "; the log ends at ", f.own_end, ", turn ", turn);
+  s.admin->begun = true;
+  Intend(c, {.id = own.id, .turn = std::min(turn, kMaxTurn), .end = f.own_end});
+}
+
+bool PromiseToSelfDue(const Context& c) {
+  const State& s = c.s;
+  return s.next_site && !s.next_site->following && s.saved.promised <= s.view->epoch && EngineFree(s) &&
+         c.now >= s.engine_retry;
+}
+
+void ActPromiseToSelf(Context& c) {
+  PersistentState& m = c.s.memory;
+  m.promised = m.max_epoch = std::max(c.s.view->epoch, m.max_epoch) + 1;
+  m.promised_to.clear();
+  m.detached = true;
+  StartEngine(c, EngineOp::kRemember, m.promised);
+}
+
+bool PromotionRecorded(const Context& c) { return c.s.standby_leader && !c.s.view->site.following; }
+
+void ActOpenPromoted(Context& c) {
+  c.s.standby_leader.reset();
+  c.s.open_epoch = 0;
+  SetPhase(c, Phase::kOpening);
+}
+
+bool PromoteDone(const Context& c) { return Promotes(c.s) && !c.s.view->site.following; }
+
+void ActPromoteDone(Context& c) {
+  const PendingAdmin& admin = *c.s.admin;
+  std::string text = c.set().self.name + " is the primary now";
+  if (admin.findings)
+    text += admin.force ? "; later writes at the source are lost: " + LastWrite(*admin.findings)
+                        : ", with every write of the source";
+  FinishAdminRequest(c, AdminStatus::kDone, std::move(text));
+}
+
+bool DemoteAsked(const Context& c) {
+  return Judged(c.s) && !Promotes(c.s) && EngineFree(c.s) && MayWrite(c) && c.s.store_failures == 0;
+}
+
+void ActDemote(Context& c) {
+  State& s = c.s;
+  const SourceReport source = s.admin->findings->source;
+  const Site own = s.view->site;
+  const bool writable = source.state == SourceState::kWritable;
+  s.admin->begun = true;
+  s.admin->force = s.admin->force && writable;
+  if (own.following && !TokenIsForUs(own, source)) {
+    c.facts = "it follows already";
+    if (s.standby_leader) s.standby_leader->next_attempt = c.now;
+    return;
+  }
+  const int64_t turn = std::min(std::max(own.turn, source.site.turn) + (writable ? 0 : 1), kMaxTurn);
+  c.facts = absl::StrCat("turn ", turn);
+  Intend(c, {.id = own.id,
+             .following = true,
+             .turn = turn,
+             .successor = writable ? "" : source.site.id,
+             .end = own.following ? s.admin->findings->own_end : 0,
+             .superseded = writable});
+  if (own.following) return;
+  SetPhase(c, Phase::kHandover);
+  StartEngine(c, EngineOp::kCheckpoint, s.view->epoch);
+}
+
+bool DemotionUnclean(const Context& c) {
+  const State& s = c.s;
+  return s.next_site && !s.next_site->superseded && StoppedForHandover(s) && !s.demotion->log_end;
+}
+
+void ActDemotionUnclean(Context& c) {
+  c.s.next_site.reset();
+  SetPhase(c, Phase::kOpening);
+  c.s.opening->in_place = true;
+  if (Demoting(c.s))
+    FinishAdminRequest(c, AdminStatus::kFailed,
+                       "the database did not stop cleanly, so it opens again; see `mainstay logs`");
+}
+
+// The first recorded member that is not known to have stored the record's site; "" if all have.
+static Name Unaware(const State& s) {
+  const Epoch since = s.view->site.since;
+  for (const Member& m : s.view->members) {
+    const Peer* p = FindPeer(s, m.name);
+    const Epoch stored = m.name == s.set->self.name ? s.saved.site.since
+                         : p != nullptr             ? p->report.site_since.value_or(0)
+                                                    : 0;
+    if (stored < since) return m.name;
+  }
+  return "";
+}
+
+bool DemotionKnown(const Context& c) {
+  const Site& site = c.s.view->site;
+  return site.following && site.end != 0 && !site.confirmed && !c.s.next_site && MayWrite(c) &&
+         Unaware(c.s).empty();
+}
+
+void ActConfirmDemotion(Context& c) {
+  Record r = NextRecord(c);
+  r.site.confirmed = true;
+  c.facts = absl::StrCat("the log ends at ", r.site.end, ", turn ", r.site.turn);
+  Write(c, std::move(r), Purpose::kRenew);
+}
+
+std::string DemotionWaitsFor(const State& s) {
+  if (!Demoting(s) || s.view == nullptr) return "";
+  const Site& site = s.view->site;
+  if (!site.following || !s.standby_leader || s.next_site) return "see `mainstay status`";
+  if (s.admin->force) return s.db.source.streaming ? "" : "the cluster does not stream from the source yet";
+  if (site.end == 0) return "";
+  if (!site.confirmed || s.standby_leader->shown != ShownSite(s)) {
+    const Name unaware = Unaware(s);
+    if (unaware.empty()) return "see `mainstay status`";
+    return absl::StrCat("the cluster is closed, but ", unaware,
+                        " has not confirmed that; bring it back, or run ", "`mainstay forget ", unaware, "`");
+  }
+  if (site.successor.empty() && s.db.source.offset < site.end)
+    return "the cluster is closed, but the source does not have the end of its log yet";
+  return "";
+}
+
+bool DemoteDone(const Context& c) { return Demoting(c.s) && DemotionWaitsFor(c.s).empty(); }
+
+void ActDemoteDone(Context& c) {
+  const Site& site = c.s.view->site;
+  const bool waits = site.end != 0 && c.s.admin->findings->source.state == SourceState::kClosed;
+  FinishAdminRequest(c, AdminStatus::kDone,
+                     !waits ? "this cluster follows the source"
+                     : site.successor.empty()
+                         ? "this cluster is closed, and the source has every write: promote the source now"
+                         : "this cluster is closed: run `mainstay promote` at the source now");
+}
+
+// ---- the standby leader's daily work ----
+
+bool WritableFollower(const Context& c) {
+  const State& s = c.s;
+  return s.lead && s.view->site.following && s.db.writable && s.db.state == DbState::kRunning &&
+         EngineFree(s);
+}
+
+void ActWritableFollower(Context& c) { GiveUp(c, "the database was promoted behind Mainstay's back"); }
+
+bool Superseded(const Context& c) {
+  const State& s = c.s;
+  const SourceReport& source = s.db.source;
+  if (source.state != SourceState::kWritable || s.view->site.following ||
+      source.site.turn <= s.view->site.turn)
+    return false;
+  return !s.next_site && EngineIdle(s) && !s.db.empty && (s.phase == Phase::kPrimary || !MayBeOpen(s));
+}
+
+void ActSuperseded(Context& c) {
+  State& s = c.s;
+  c.facts = absl::StrCat("its turn is ", s.db.source.site.turn, ", ours ", s.view->site.turn);
+  Intend(c, {.id = s.view->site.id, .following = true, .turn = s.db.source.site.turn, .superseded = true});
+  if (s.restore) EndRestore(c, "the source has been promoted");
+  if (s.phase != Phase::kPrimary) return;
+  SetPhase(c, Phase::kHandover);
+  s.handover->step = Handover::Step::kStop;
+  StartEngine(c, EngineOp::kStop, s.view->epoch);
+}
+
+bool TurnPassed(const Context& c) {
+  const State& s = c.s;
+  const Site& own = s.view->site;
+  const SourceReport& source = s.db.source;
+  if (!own.following || source.state != SourceState::kWritable || s.next_site || !MayWrite(c)) return false;
+  return source.site.turn > own.turn || (source.site.turn == own.turn && !own.successor.empty());
+}
+
+void ActNoteTurn(Context& c) {
+  Record r = NextRecord(c);
+  r.site.turn = c.s.db.source.site.turn;
+  r.site.successor.clear();
+  c.facts = absl::StrCat("turn ", r.site.turn);
+  Write(c, std::move(r), Purpose::kRenew);
+}
+
+bool RejoinDue(const Context& c) { return StandbyLeaderIdle(c.s) && c.s.standby_leader->rejoins; }
+
+void ActRejoinSource(Context& c) {
+  c.s.standby_leader->rejoins = false;
+  if (Demoting(c.s) && c.s.admin->force)
+    FinishAdminRequest(c, AdminStatus::kAccepted,
+                       "discarding what the source lacks; `mainstay status` shows the progress");
+  StartFollowing(c, /*discard=*/true);
+}
+
+bool ShowDue(const Context& c) {
+  const State& s = c.s;
+  return s.standby_leader && s.view->site.following && !s.next_site && !s.standby_leader->rejoins &&
+         EngineFree(s) && c.now >= s.engine_retry && s.db.state == DbState::kRunning && !ShownAsRecorded(s);
+}
+
+void ActLeadStandbys(Context& c) {
+  EngineRequest op;
+  op.op = EngineOp::kLeadStandbys;
+  op.epoch = c.s.view->epoch;
+  op.peers = SyncPeers(c.s);
+  StartEngine(c, std::move(op));
+}
+
+bool SourceRetryDue(const Context& c) {
+  const State& s = c.s;
+  return c.set().has_source && StandbyLeaderIdle(s) && !s.db.source.streaming && ShownAsRecorded(s) &&
+         c.now >= s.standby_leader->next_attempt;
+}
+
+bool SourceToFollow(const Context& c) { return SourceRetryDue(c) && c.s.standby_leader->attempts == 0; }
+
+void ActFollowSource(Context& c) { StartFollowing(c, /*discard=*/false); }
+
+}  // namespace mainstay::election

@@ -1,0 +1,124 @@
+// Judges `mainstay promote` and `mainstay demote` by what the engine found out about the source (rules X1-X3:
+// docs/ARCHITECTURE.md). rows_source.cc acts on the verdicts.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/wall_clock.h"
+#include "lib/election/core_internal.h"
+#include "lib/election/injected_bug.h"
+
+namespace mainstay::election {
+namespace {
+
+// A clean stop waits until the source has all log, and clients wait with it.
+constexpr uint64_t kMaxLagAtDemotion = uint64_t{64} << 20;
+
+std::string Lacks(const SourceFindings& f, uint64_t end) {
+  return f.own_end < end
+             ? absl::StrCat("this cluster still lacks ", end - f.own_end,
+                            " bytes of the source's log; try again when `mainstay status` shows no lag")
+             : "this cluster's log is not the same as the source's; see `mainstay status`";
+}
+
+std::string RefuseWithoutToken(const Site& own, const SourceFindings& f) {
+  const Site& other = f.source.site;
+  if (other.id.empty())
+    return "only replicas of the source answer, so another of its members may accept writes";
+  if (other.successor.empty() || (other.turn <= own.turn && !InjectedBug(Bug::kTokenTwice)))
+    return "the source has not handed over; run `mainstay demote` there";
+  if (other.successor != own.id) return "the source has handed over to another site than this one";
+  return f.complete && f.own_end >= other.end ? "" : Lacks(f, std::max(other.end, f.source.offset));
+}
+
+// A server that was started again may have taken writes after its shutdown checkpoint, so that record alone
+// proves nothing.
+std::string RefuseWithoutStop(const SourceFindings& f, bool said_stopped) {
+  if (!f.ends_clean)
+    return "the log does not end with a clean shutdown of the source, so its last writes may be missing; "
+           "start "
+           "the source, wait until `mainstay status` shows no lag, and stop it cleanly";
+  if (said_stopped || f.follows_us) return "";
+  return "the log ends with a clean shutdown, but the source may have been started again; make it a replica "
+         "of "
+         "this cluster, or make sure that it stays down and add --source-stopped";
+}
+
+std::string RefuseWithoutProof(const State& s, const SourceFindings& f) {
+  const SourceReport& source = f.source;
+  switch (source.state) {
+    case SourceState::kUnreachable:
+      if (s.admin->source_stopped || (f.ends_clean && s.view->site.turn == 0))
+        return RefuseWithoutStop(f, s.admin->source_stopped);
+      return "the source does not answer (" + source.problem + ")";
+    case SourceState::kClosed:
+      if (source.mainstay) return RefuseWithoutToken(s.view->site, f);
+      return f.complete ? RefuseWithoutStop(f, s.admin->source_stopped) : Lacks(f, source.offset);
+    default:
+      return "the source runs but cannot be asked (" + source.problem + ")";
+  }
+}
+
+// An agent that does not know what following is could open the cluster again.
+std::string RefuseUnreadyMember(const Context& c) {
+  for (const Member& m : c.s.view->members) {
+    if (m.name == c.set().self.name) continue;
+    const Peer* p = FindPeer(c.s, m.name);
+    if (p == nullptr || !PeerFresh(c.s, *p, c.now))
+      return absl::StrCat(m.name,
+                          " does not answer, and every member must learn of the demotion; bring it back, ",
+                          "or run `mainstay forget ", m.name, "`");
+    if (!p->report.site_since) return m.name + " runs an older agent; upgrade it first";
+  }
+  return "";
+}
+
+}  // namespace
+
+std::string LastWrite(const SourceFindings& f) {
+  return f.last_write_ms == 0 ? "the time of the last write here is not known"
+                              : "the last write here is from " + FormatUtcSeconds(f.last_write_ms);
+}
+
+bool TokenIsForUs(const Site& own, const SourceReport& source) {
+  return source.state == SourceState::kClosed && !own.id.empty() && source.site.successor == own.id &&
+         source.site.turn > own.turn;
+}
+
+std::string RefusePromotion(const State& s, const SourceFindings& f) {
+  if (f.source.state == SourceState::kWritable) {
+    return absl::StrCat("the source accepts writes; ",
+                        f.source.mainstay ? "run `mainstay demote` there first"
+                                          : "stop it cleanly, or make it a replica of this cluster");
+  }
+  if (!f.obstacle.empty()) return f.obstacle;
+  if (s.admin->force) return "";
+  const std::string why = RefuseWithoutProof(s, f);
+  if (why.empty()) return "";
+  return absl::StrCat(why, ". To open without proof, add --accept-loss: ", LastWrite(f));
+}
+
+std::string RefuseDemotion(const Context& c, const SourceFindings& f) {
+  const Site& own = c.s.view->site;
+  const SourceReport& source = f.source;
+  if (source.state != SourceState::kWritable && source.state != SourceState::kClosed)
+    return "the source cannot be asked (" + source.problem + ")";
+  if (own.following && !TokenIsForUs(own, source)) return "";
+  if (std::string unready = RefuseUnreadyMember(c); !unready.empty()) return unready;
+  if (own.following) return f.complete ? "" : Lacks(f, source.offset);
+  if (!f.obstacle.empty()) return f.obstacle;
+  if (source.state == SourceState::kWritable) {
+    return c.s.admin->force
+               ? ""
+               : "the source accepts writes too; to follow it and discard the writes that it lacks, "
+                 "add --accept-loss";
+  }
+  if (!f.follows_us || (source.mainstay && !source.site.following))
+    return "the source does not stream from this cluster, so it could not take over";
+  if (f.own_end > source.offset + kMaxLagAtDemotion) {
+    return absl::StrCat("the source is ", (f.own_end - source.offset) >> 20,
+                        " MB behind; try again when it has caught up");
+  }
+  return "";
+}
+
+}  // namespace mainstay::election

@@ -1,0 +1,180 @@
+// What must hold between two sites, and what people do there. By the name that a violation prints:
+// - early_token (X1): A database shows a token only when every member has had the demotion on its disk
+// - two_sites (X2): Never can both sites acknowledge writes
+// - lost_in_move (X2, X3): A site that opens after the other has all that the other acknowledged last
+// - discarded (X3): A following site rewinds what it acknowledged itself only after `demote --accept-loss`, or
+//   if the other site has it
+// - two_histories: Only one site ever writes to a branch
+// - empty_follower: A blank cluster with a source never creates an empty database
+// A flag of `promote` or `failover` suspends two_sites and lost_in_move until both sites are in order again.
+#include <algorithm>
+
+#include "test/sim/world.h"
+
+namespace mainstay::sim {
+
+using election::AdminKind;
+
+static std::string Text(Log log) { return std::to_string(log.branch) + "/" + std::to_string(log.end); }
+
+// Once the second site follows, people name it as the source of the first.
+void World::ConfigureSource() {
+  if (has_source_) return;
+  has_source_ = true;
+  for (Node& n : nodes_) {
+    if (!n.agent_up) continue;
+    auto set = std::make_shared<election::Settings>(*n.state.set);
+    set->has_source = true;
+    n.settings = n.state.set = std::move(set);
+  }
+}
+
+void World::NoteDecision(int m, std::string_view row) {
+  const auto& admin = nodes_[m].state.admin;
+  if (row == "promote.start") {
+    const bool flag = admin && (admin->force || admin->source_stopped);
+    (flag ? stats_.flagged : stats_.proven)++;
+    if (flag) sites_->flagged = sites_->ever_flagged = true;
+    Reached(Moment::promote_begun, m);
+  } else if (row == "demote.start") {
+    if (admin && admin->force) kept_ = acked_ = {};
+    stats_.given_back += Following() && nodes_[m].state.next_site ? 1 : 0;
+    Reached(Moment::demote_begun, m);
+  } else if (row == "source.term") {
+    Reached(Moment::site_sent, m);
+  } else if (row == "source.superseded") {
+    stats_.superseded++;
+  } else if (row == "source.rejoin") {
+    Reached(Moment::rejoining, m);
+  }
+}
+
+// The store has accepted a record of member m.
+void World::NoteSite(int m, const Record* before) {
+  std::string why;
+  if (sites_->flagged && now_ > std::max(forced_until_, other_->forced_until_) && GoodSites(&why))
+    sites_->flagged = false;
+  const election::Site& site = record_->site;
+  if (before == nullptr || before->site.since == site.since) return;
+  uint32_t members = 0;
+  for (const election::Member& member : record_->members) members |= 1u << Index(member.name);
+  demoted_with_.emplace(site.since, members);
+  if (site.following && !before->site.following) kept_ = logs_.Common(nodes_[m].db.log, acked_);
+  Reached(Moment::site_recorded, m);
+}
+
+// The database shows the site of the operation under way.
+void World::Show(int m) {
+  Node& n = nodes_[m];
+  const election::Site& site = n.engine.op.site;
+  const bool news = n.db.shown != site;
+  n.db.shown = site;
+  if (!news || site.successor.empty()) return;
+  for (const Node& member : nodes_) {
+    const bool recorded =
+        (demoted_with_[site.since] >> member.index & 1) != 0 && record_->FindMember(member.name) != nullptr;
+    if (recorded && member.stored_site < site.since)
+      return Fail("early_token",
+                  n.name + " shows a token, and " + member.name + " has not stored the demotion");
+  }
+  Trace(m, "DB shows the token of turn %lld", static_cast<long long>(site.turn));
+  Reached(Moment::token_shown, m);
+}
+
+void World::CheckSiteOpens(int m) {
+  const Node& n = nodes_[m];
+  const Log log = n.db.log;
+  if (sites_->written_at.emplace(log.branch, site_).first->second != site_)
+    return Fail("two_histories", n.name + " writes to the branch of the other site");
+  if (sites_->writer != site_ && !sites_->flagged) {
+    if (!logs_.Contains(log, other_->acked_))
+      return Fail("lost_in_move",
+                  n.name + " opens at " + Text(log) + " without the other site's " + Text(other_->acked_));
+    if (Protected(n.db.epoch)) heads_ = {other_->acked_};
+  }
+  sites_->writer = site_;
+  last_opened_ = m;
+  acked_ = log;
+  kept_ = {};
+}
+
+void World::CheckSiteAckers() {
+  const auto acker = [](const World& w) {
+    for (int m = 0; m < w.plan_.members; m++)
+      if (w.CanAck(m) && (w.Protected(w.nodes_[m].db.epoch) || !w.PastDeadline(m))) return m;
+    return -1;
+  };
+  if (sites_->flagged || acker(*this) < 0 || acker(*other_) < 0) return;
+  Fail("two_sites", nodes_[acker(*this)].name + " can acknowledge writes, and so can the other site");
+}
+
+// Member m is about to keep no more of its log than `upstream` has.
+void World::CheckDiscard(int m, Log upstream) {
+  const Log kept = sites_->ToLastWrite(kept_);
+  if (!logs_.Contains(nodes_[m].db.log, kept) || logs_.Contains(upstream, kept)) return;
+  const auto it = sites_->written_at.find(kept.branch);
+  if (it == sites_->written_at.end() || it->second != site_) return;
+  for (const Node& n : other_->nodes_)
+    if (n.db.exists && !n.db.broken && logs_.Contains(n.db.log, kept)) return;
+  Fail("discarded",
+       nodes_[m].name + " discards the acknowledged " + Text(kept) + " to follow " + Text(upstream));
+}
+
+// People gave up what this site acknowledged so far.
+void World::GiveUpWrites() { kept_ = acked_ = {}; }
+
+// The standby leader streams from the other site's primary, and all others stream from it and know the record.
+bool World::GoodFollower(std::string* why) const {
+  const int from = other_->Primary();
+  if (Foreign()) return *why = "the source does not follow", nodes_[0].db.Linked();
+  if (!present_ || damaged_ || !Following()) return *why = "no record that says that it follows", false;
+  const int p = Index(record_->holder_name);
+  const Database& d = nodes_[p].db;
+  if (!d.leads || !d.Linked() || d.epoch != record_->epoch || nodes_[p].state.next_site)
+    return *why = "the standby leader does not stream", false;
+  if (!logs_.Contains(other_->nodes_[from].db.log, d.log) ||
+      d.log.end + 200 < other_->nodes_[from].db.log.end)
+    return *why = "the standby leader does not keep up", false;
+  for (const Node& n : nodes_) {
+    if (!n.member) continue;
+    if (n.db.writable) return *why = n.name + " accepts writes", false;
+    if (n.durable.site != record_->site) return *why = n.name + " has not stored the site", false;
+    if (n.index != p && (!n.db.rx || n.db.conn_to != p || n.db.conn_epoch != d.epoch))
+      return *why = n.name + " does not stream from the standby leader under its epoch", false;
+  }
+  if (!other_->Foreign() && record_->site.turn < other_->record_->site.turn)
+    return *why = "the follower does not know the turn", false;
+  return true;
+}
+
+bool World::GoodSites(std::string* why) const {
+  const World& writer = sites_->writer == site_ ? *this : *other_;
+  const bool writes = writer.Foreign() ? (*why = "the source is closed", writer.CanAck(0)) : writer.Good(why);
+  return writes && writer.other_->GoodFollower(why);
+}
+
+void World::Move(AdminKind kind, bool accept_loss, bool source_stopped) {
+  election::AdminAsked a;
+  a.kind = kind;
+  a.force = accept_loss;
+  a.source_stopped = source_stopped;
+  Admin(record_ == nullptr ? 0 : Index(record_->holder_name), std::move(a));
+}
+
+// People do what `status` and the refusals tell them. They open without proof only where a flag was used before.
+void World::PutSitesRight() {
+  const int64_t seconds = (now_ - live_since_) / kSec;
+  if (seconds % 10 != 3 + 5 * site_ || record_ == nullptr) return;
+  const Node& holder = nodes_[Index(record_->holder_name)];
+  const bool source_writes = other_->CanAck(other_->Primary());
+  const bool late = seconds > live_bound_ / kSec / 3;
+  if (!Following()) {
+    if (source_writes && late) Move(AdminKind::kDemote, true);
+  } else if (source_writes) {
+    if (holder.diverged && !holder.db.Linked() && seconds > 20) Move(AdminKind::kDemote, true);
+  } else if (other_->Following() || other_->Foreign()) {
+    Move(AdminKind::kPromote, late && sites_->ever_flagged);
+  }
+}
+
+}  // namespace mainstay::sim
