@@ -7,7 +7,7 @@
 //   end.Withdraw();            // only the container was restarted
 //
 // It does not wait for members whose pods are terminating too: then the cluster is being shut down.
-// A primary first serves on for as long as RolePublisher::AskHandoverDelay says.
+// A primary or standby leader first serves on for as long as RolePublisher::AskHandoverDelay says.
 //
 // Thread rules: loop only.
 #ifndef MAINSTAY_AGENT_DRIVER_POD_TERMINATION_H_

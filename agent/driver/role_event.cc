@@ -9,6 +9,10 @@ RoleEvent EventOf(const std::string& self, const RoleUpdate& news) {
       event.reason = "BecamePrimary";
       event.note = self + " is the primary now";
       break;
+    case election::Role::kStandbyLeader:
+      event.reason = "BecameStandbyLeader";
+      event.note = self + " is the standby leader now: the cluster follows its source and accepts no writes";
+      break;
     case election::Role::kReplica:
       event.reason = "BecameReplica";
       event.note = self + " is a replica now";

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "agent/driver/pod_labels.h"
 #include "agent/driver/role_event.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
@@ -16,7 +17,6 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr char kPrimary[] = "primary";
 constexpr size_t kMaxEvents = 16;
 constexpr int kEventTries = 3;
 constexpr int kFailedChecksToWarn = 3;
@@ -24,19 +24,6 @@ constexpr int kFailedChecksToWarn = 3;
 // kube-proxy rests for a second after each. A short grace period is needed for the handover.
 constexpr Duration kHandoverDelay = std::chrono::seconds(2);
 constexpr Duration kLeastGraceForDelay = std::chrono::seconds(15);
-
-std::string LabelOf(election::Role role) {
-  if (role == election::Role::kPrimary) return kPrimary;
-  return role == election::Role::kReplica ? "replica" : "";
-}
-
-std::vector<std::string> Without(const std::string& self, const std::vector<election::Name>& names) {
-  std::vector<std::string> out;
-  for (const election::Name& name : names) {
-    if (name != self && std::find(out.begin(), out.end(), name) == out.end()) out.push_back(name);
-  }
-  return out;
-}
 
 }  // namespace
 
@@ -51,7 +38,7 @@ struct LabelPublisher::Shared {
   std::mutex mutex;
   std::condition_variable wake;
   // The desired state, guarded by `mutex`.
-  std::vector<std::string> off;          // pods that must not have the label `primary`
+  std::vector<PodLabel> off;             // a holder's labels that other pods must not have
   std::vector<std::string> others;       // all other members, for the recheck
   std::optional<election::Role> role;    // published
   std::optional<election::Role> rest;    // its label; none for a former primary
@@ -62,8 +49,8 @@ struct LabelPublisher::Shared {
   std::deque<Pending> events;
   MonoTime next_check = MonoTime::Never();
   MonoTime next_full_check = MonoTime::Never();
-  std::vector<std::string> wrong;  // pods that the last recheck found with a wrong label
-  int failed_checks = 0;           // of the own label, in a row
+  std::vector<PodLabel> wrong;  // what the last recheck found
+  int failed_checks = 0;        // of the own label, in a row
   std::string check_problem;
   MonoTime repair_at = MonoTime::Never();
   uint64_t updates = 0;                    // calls of Opening and Publish
@@ -98,8 +85,8 @@ struct LabelPublisher::Shared {
     }
     if (now < repair_at) return;
     repair_at = MonoTime::Never();
-    off = Without(options.self, wrong);
-    said = said && off.size() == wrong.size();
+    off = wrong;
+    if (std::erase_if(off, [this](const PodLabel& l) { return l.pod == options.self; }) > 0) said = false;
   }
 
   void RestartChecks(MonoTime now) {
@@ -110,13 +97,14 @@ struct LabelPublisher::Shared {
   }
 
   void Recheck(std::unique_lock<std::mutex>& lock, MonoTime now) {
-    const bool primary = role == election::Role::kPrimary;
+    const std::string own = HolderLabel(LabelOf(role.value_or(election::Role::kUnknown)));
+    const bool holds = !own.empty();
     next_check = now + options.recheck_after;
     if (!said || !label || label != rest || repair_at != MonoTime::Never()) return;
     const bool full = now >= next_full_check;
     const std::optional<std::string> mounted = api->MountedRole();  // in memory, so it does not block
-    if (!full && failed_checks == 0 && (!mounted || (*mounted == kPrimary) == primary)) return;
-    std::vector<std::string> pods = full && primary ? others : std::vector<std::string>();
+    if (!full && failed_checks == 0 && (!mounted || HolderLabel(*mounted) == own)) return;
+    std::vector<std::string> pods = full && holds ? others : std::vector<std::string>();
     pods.insert(pods.begin(), options.self);
     wrong.clear();
     for (const uint64_t before = updates; const std::string& pod : pods) {
@@ -133,24 +121,26 @@ struct LabelPublisher::Shared {
             {{"error", found.status()}});
         return;
       }
-      if ((*found == kPrimary) == (primary && pod == options.self)) continue;
-      wrong.push_back(pod);
+      const std::string has = HolderLabel(*found);
+      if (has == (pod == options.self ? own : "")) continue;
+      wrong.push_back({pod, has});
       repair_at = BootClock().Now() + options.repair_after;
-      problem = "the pod " + pod + (*found == kPrimary ? " wrongly has" : " has lost") + " the label primary";
+      problem =
+          "the pod " + pod + (has.empty() ? " has lost the label " + own : " wrongly has the label " + has);
       Log(LogLevel::kWarn, "kubernetes", "a pod's role label is wrong", {{"pod", pod}, {"label", *found}});
     }
     if (!full) return;
     next_full_check = now + options.recheck_all;
-    if (primary) unpin = options.pins_service;
+    if (holds) unpin = options.pins_service;
   }
 
-  absl::Status RemoveRoleLabel(std::unique_lock<std::mutex>& lock, const std::string& pod) {
-    // This member may have been deposed during the call before, and `pod` be its successor.
-    if (std::ranges::find(off, pod) == off.end()) return absl::OkStatus();
+  absl::Status RemoveRoleLabel(std::unique_lock<std::mutex>& lock, const PodLabel& stale) {
+    // This member may have been deposed during the call before, and that pod be its successor.
+    if (std::ranges::find(off, stale) == off.end()) return absl::OkStatus();
     lock.unlock();
-    const absl::Status status = api->RemoveRoleLabel(pod, kPrimary, Deadline());
+    const absl::Status status = api->RemoveRoleLabel(stale.pod, stale.value, Deadline());
     lock.lock();
-    if (status.ok()) off.erase(std::remove(off.begin(), off.end(), pod), off.end());
+    if (status.ok()) std::erase(off, stale);
     return status;
   }
   absl::Status SetOwnLabel(std::unique_lock<std::mutex>& lock) {
@@ -220,7 +210,7 @@ struct LabelPublisher::Shared {
     absl::Status worst;
     PinService(lock);
     if (own_first) worst.Update(SetOwnLabel(lock));
-    const std::vector<std::string> taken = off;
+    const std::vector<PodLabel> taken = off;
     for (size_t i = 0; i < std::max<size_t>(taken.size(), 1); ++i) {
       if (i < taken.size()) worst.Update(RemoveRoleLabel(lock, taken[i]));
       if (i == 0) worst.Update(SetOwnLabel(lock));
@@ -298,7 +288,7 @@ LabelPublisher::~LabelPublisher() { Stop(Duration::zero()); }
 void LabelPublisher::Opening(const std::vector<election::Name>& others, bool released) {
   std::lock_guard<std::mutex> lock(shared_->mutex);
   Shared& s = *shared_;
-  s.off = Without(s.options.self, others);
+  s.off = LabelsToRemove(s.options.self, election::Role::kPrimary, others);
   s.label = election::Role::kPrimary;
   s.said = false;
   s.own_first = released;
@@ -328,11 +318,12 @@ void LabelPublisher::Publish(const RoleUpdate& news) {
     s.undo_at = MonoTime::Never();
   }
   s.others = Without(s.options.self, news.others);
-  s.off.clear();  // left from an opening that failed
+  s.off = LabelsToRemove(s.options.self, news.role, news.others);
   s.problem.clear();
   s.RestartChecks(now);
   s.pin_check = now + s.options.recheck_after;
-  if (news.role == election::Role::kPrimary) s.off = s.others;
+  // No next primary will move the Service, and a pin would keep this pod in it whatever its label.
+  if (news.role == election::Role::kStandbyLeader) s.unpin = s.options.pins_service;
   if (!same && s.options.events) {
     if (s.events.size() >= kMaxEvents) s.events.pop_front();
     s.events.push_back({EventOf(s.options.self, news), 0});

@@ -13,7 +13,10 @@
 // The database accepts no write until it is open, and early sessions survive the promotion. If the opening
 // fails, the label is reverted. Nothing waits for this class: a promotion must not depend on the API server.
 //
-// Rechecks find a label `primary` that a late request or a person has set or removed. They only read, because
+// While the cluster follows a source, its holder has the label `standby_leader`, which it takes off the others
+// in the same way. Neither the primary's Service nor that of the replicas selects it.
+//
+// Rechecks find a holder's label that a late request or a person has set or removed. They only read, because
 // a write from a node that is cut off may arrive when it has a successor. The repair waits a moment, in which a
 // primary that was cut off or frozen learns that it was replaced. To spare the API server, they are rare unless
 // the kubelet's file of the pod's labels disagrees with the role.

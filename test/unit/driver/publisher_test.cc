@@ -409,6 +409,58 @@ TEST_F(Publisher, AReplicaDropsALabelPrimaryThatCameLate) {
   EXPECT_TRUE(world_->Wait([&] { return Label("pg-0") == "replica"; }));
 }
 
+TEST_F(Publisher, AStandbyLeaderTakesEitherLabelOfAHolderOffTheOthers) {
+  Make({.self = "", .pins_service = true});
+  world_->labels = {{"pg-1", "standby_leader"}, {"pg-2", "primary"}, {"pg-3", "replica"}};
+  publisher_->Publish({Role::kStandbyLeader, 7, {"pg-0", "pg-1", "pg-2", "pg-3"}, ""});
+  publisher_->Stop(10s);
+  EXPECT_EQ(Label("pg-0"), "standby_leader");
+  EXPECT_EQ(Label("pg-1"), "");
+  EXPECT_EQ(Label("pg-2"), "") << "it died during its demotion";
+  EXPECT_EQ(Label("pg-3"), "replica");
+  EXPECT_EQ(std::ranges::count(world_->calls, "service=pg-0"), 0);
+  ASSERT_EQ(world_->events.size(), 1U);
+  EXPECT_EQ(world_->events[0].reason, "BecameStandbyLeader");
+  EXPECT_FALSE(world_->events[0].warning);
+}
+
+TEST_F(Publisher, APromotionFillsThePrimarysServiceAndADemotionEmptiesIt) {
+  Make({.self = "", .pins_service = true, .leave = 1h, .recheck_after = 1h, .pin_lead = 1ms, .pin_hold = 1h});
+  publisher_->Publish({Role::kStandbyLeader, 7, {}, ""});
+  ASSERT_TRUE(world_->Wait([&] { return world_->events.size() == 1; }));
+  publisher_->Opening({}, false);
+  ASSERT_TRUE(world_->Wait([&] { return Label("pg-0") == "primary" && world_->pinned == "pg-0"; }));
+  publisher_->Publish({Role::kPrimary, 8, {}, ""});
+  publisher_->Publish({Role::kStandbyLeader, 9, {}, "", true});
+  EXPECT_TRUE(world_->Wait([&] { return Label("pg-0") == "standby_leader" && world_->pinned.empty(); }));
+}
+
+TEST_F(Publisher, APromotionThatComesToNothingLeavesAStandbyLeader) {
+  Make({.self = "", .undo = 100ms});
+  publisher_->Publish({Role::kStandbyLeader, 7, {}, ""});
+  publisher_->Opening({}, false);
+  ASSERT_TRUE(world_->Wait([&] { return std::ranges::count(world_->calls, "pg-0=primary") == 1; }));
+  EXPECT_TRUE(world_->Wait([&] { return Label("pg-0") == "standby_leader"; }));
+}
+
+TEST_F(Publisher, EveryRoleRepairsAHoldersLabelThatCameLate) {
+  for (const auto& [role, right] :
+       {std::pair(Role::kStandbyLeader, "standby_leader"), std::pair(Role::kPrimary, "primary"),
+        std::pair(Role::kReplica, "replica")}) {
+    Make({.self = "", .recheck_after = 5ms, .recheck_all = 5ms, .repair_after = 1ms});
+    world_->Do([&] { world_->events.clear(); });
+    publisher_->Publish({role, 7, {"pg-1"}, ""});
+    ASSERT_TRUE(world_->Wait([&] { return !world_->events.empty(); }));
+    const std::string own = right;
+    for (const std::string late : {"primary", "standby_leader"}) {
+      world_->Do([&] { world_->labels = {{"pg-0", late}, {"pg-1", late}}; });
+      const std::string other = own == "replica" ? late : "";
+      EXPECT_TRUE(world_->Wait([&] { return Label("pg-0") == own && Label("pg-1") == other; }))
+          << own << late;
+    }
+  }
+}
+
 TEST_F(Publisher, FencedAndUnknownHaveNoLabelAndStopSaysTheLastWord) {
   Make({});
   world_->labels = {{"pg-0", "replica"}};
