@@ -8,6 +8,7 @@
 #include "agent/convert/selectors.h"
 #include "agent/convert/settings.h"
 #include "agent/convert/sources.h"
+#include "agent/convert/standby.h"
 #include "agent/convert/words.h"
 
 namespace mainstay::convert {
@@ -48,7 +49,6 @@ primaryUpdateMethod | differs | the primary hands over before it restarts
 nodeMaintenanceWindow | skip | a drained member hands over, and waits for its volume
 replicationSlots | differs | the agents keep a slot for each member
 logLevel | oneof debug info error | mainstay.log.level
-replica externalClusters | no | a cluster cannot follow another server; this one starts empty, and takes writes
 podSelectorRefs | no | pg_hba.conf takes addresses; networkPolicy.clients takes selectors
 postgresql.pg_ident | no | pg_ident.conf is the agent's
 postgresql.ldap | no | write it as a line of postgresql.hba
@@ -207,6 +207,8 @@ void CnpgBootstrap(Conversion* c, Field spec) {
     }
     if (method.key() == "initdb") {
       CnpgInitdb(c, method);
+    } else if (c->follows) {
+      Change(method, "the cluster copies the server in source.address");
     } else {
       Refuse(method, "the cluster starts empty; move the data with pg_dump and pg_restore");
     }
@@ -340,6 +342,7 @@ void FromCloudNativePg(Conversion* c) {
   c->Take(spec["certificates.serverTLSSecret"], "text", "postgresql.serverTlsSecret");
   CnpgParameters(c, spec["postgresql"]);
   CnpgDurability(c, spec);
+  TakeCnpgReplica(c, spec);
   CnpgBootstrap(c, spec);
   for (const Field role : spec["managed.roles"].Elements()) CnpgRole(c, role);
   for (const Field database : Companions(c, "Database", "spec.cluster.name", c->root["metadata.name"].text()))

@@ -67,6 +67,7 @@ struct Conversion {
   Field root;
   std::vector<Field> documents;  // all of the file
   bool has_templates = false;    // the source evaluates {{ }} in strings
+  bool follows = false;          // the values have source.address
   Node old_labels;               // of the source's pods; "*" is a value that the file does not tell
   Node values = Node::Map();
   std::vector<Node> remarks;

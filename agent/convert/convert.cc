@@ -10,6 +10,7 @@
 #include "agent/convert/postgres.h"
 #include "agent/convert/report.h"
 #include "agent/convert/sources.h"
+#include "agent/convert/standby.h"
 #include "agent/convert/words.h"
 #include "lib/base/strings.h"
 
@@ -224,6 +225,7 @@ void ConvertCluster(Cluster* cluster, bool nested) {
   if (c->chart == "postgresql") {
     UseGivenStorage(c);
     ReviewScripts(c);
+    KeepPasswordsOfSource(c);
   }
   if (!c->Value("topologySpreadConstraints"))
     c->Remark(Verdict::kChanged, "spread",
@@ -328,7 +330,8 @@ std::string NextSteps(const Input& input, bool nested) {
   for (const Cluster& cluster : input.clusters) {
     absl::StrAppend(&out, "\n", nested ? absl::StrCat("The values below `", cluster.key, ":`") : "The values",
                     " are for the chart ", cluster.conversion.chart,
-                    ". The new cluster starts without data.\n");
+                    cluster.conversion.follows ? ". The new cluster copies its source, and follows it.\n"
+                                               : ". The new cluster starts without data.\n");
     for (const std::string& step : cluster.conversion.steps) absl::StrAppend(&out, "- ", step, "\n");
   }
   if (nested)

@@ -10,6 +10,7 @@
 #include "agent/convert/postgres.h"
 #include "agent/convert/settings.h"
 #include "agent/convert/sources.h"
+#include "agent/convert/standby.h"
 #include "agent/convert/words.h"
 
 namespace mainstay::convert {
@@ -45,7 +46,6 @@ usersIgnoringSecretRotation | skip | passwords are not rotated
 usersWith*SecretRotation | no | passwords are not rotated on a schedule; one changes when its Secret does
 maintenanceWindows | no | pods restart when you upgrade the release; see updateStrategy
 clone | no | the cluster starts empty; move the data with pg_dump and pg_restore
-standby | no | a cluster cannot follow another server; this one starts empty, and takes writes
 streams | no | the chart makes no event streams
 patroni.synchronous_node_count | number 1 15 | mainstay.syncCount
 patroni.ttl patroni.loop_wait patroni.retry_timeout | differs | the election has its own timings; see mainstay.election
@@ -109,8 +109,8 @@ void ZalandoUser(Conversion* c, Field user) {
       Refuse(flag, "postgresql.users has no such option; set it with ALTER ROLE");
     }
   }
-  Accept(user,
-         login ? "postgresql.users, with a new password in a Secret of the same name" : "postgresql.users");
+  Accept(user, login && !c->follows ? "postgresql.users, with a new password in a Secret of the same name"
+                                    : "postgresql.users");
 }
 
 // PREFIX_owner, PREFIX_reader and PREFIX_writer, and with `users` a role that logs in for each.
@@ -322,6 +322,7 @@ void FromZalando(Conversion* c) {
   TakeParameters(c, spec["postgresql.parameters"]);
   SpiloParameters(c);
   ZalandoPatroni(c, spec["patroni"]);
+  TakeZalandoStandby(c, spec["standby"]);
   ZalandoAccounts(c, spec);
   ZalandoServices(c, spec);
   ZalandoBackup(c, spec);

@@ -62,6 +62,58 @@ class Zalando(Case):
         self.refused(convert(manifest("zalando", "{numberOfInstances: 2}")), "(spec.volume.size)", "(spec.postgresql.version)")
 
 
+class Standby(Case):
+    @staticmethod
+    def cnpg(spec, parameters="host: old", more=""):
+        return convert(manifest("cnpg", f"{{{spec}, externalClusters: [{{name: old, connectionParameters: {{{parameters}}}, {more}}}]}}"))
+
+    def test_zalando(self):
+        converted = convert(SAMPLES["standby"], "--name", "shop-db")
+        self.holds(converted, {
+            "source": {"address": "shop-db.east.example.org:5433", "tls": "verify-ca", "caSecret": "shop-db-source-ca"},
+            "postgresql/users": {"shop": {"options": ["createdb"], "existingSecret": "shop.shop-db.credentials.postgresql.acid.zalan.do"},
+                                 "readers": {"options": ["nologin"]}, "keeper": {"password": False}}})
+        self.refused(converted, "spec.standby.s3_wal_path", "spec.standby.standby_primary_slot_name")
+        for words in ("copies its source", "Create the Secret shop-db-source-ca", "mainstay source prepare", "mainstay promote", "has at the source"):
+            self.assertIn(words, converted.report)
+        self.assertNotIn("new password", converted.report)
+
+    def test_cloudnative_pg(self):
+        converted = convert(SAMPLES["standby"], "--name", "ledger-west")
+        self.holds(converted, {"source": {"address": "ledger-east-rw.east.svc:5432", "tls": "verify-full", "caSecret": "ledger-east-ca"},
+                               "postgresql/users": {"app": {"existingSecret": "ledger-west-app"}}})
+        self.refused(converted, "spec.replica.minApplyDelay", "spec.externalClusters[0]", "spec.externalClusters[1].connectionParameters.connect_timeout")
+        self.assertEqual([converted.verdicts[path] for path in ("spec.externalClusters[1].sslCert", "spec.replica.primary")], ["changed"] * 2)
+        self.assertNotIn("starts empty", converted.report)
+
+    def test_who_follows(self):
+        for spec, follows in {"replica: {enabled: true, source: old}": True, "replica: {enabled: false, primary: old, source: old}": False,
+                              "replica: {primary: db, source: old}": False, "replica: {primary: db, self: west, source: old}": True,
+                              "replica: {enabled: true, source: other}": False, "bootstrap: {pg_basebackup: {source: old}}": True,
+                              "bootstrap: {recovery: {source: old}}": False,
+                              "bootstrap: {recovery: {source: old}}, replica: {enabled: true, source: old}": True}.items():
+            converted = self.cnpg(spec)
+            self.assertEqual(("source" in converted.values, "starts without data" in converted.report), (follows, not follows), spec)
+
+    def test_only_a_stream_is_followed(self):
+        for converted, path in ((convert(manifest("zalando", "{standby: {s3_wal_path: 's3://a'}}")), "spec.standby"),
+                                (convert(manifest("zalando", "{standby: {standby_host: 'a:hunter2@b'}}")), "spec.standby.standby_host"),
+                                (convert(manifest("zalando", "{standby: {standby_host: a, standby_port: 0}}")), "spec.standby.standby_port"),
+                                (self.cnpg("replica: {enabled: true, source: old}", "", "barmanObjectStore: {destinationPath: 's3://a'}"), "spec.replica")):
+            self.assertNotIn("source", converted.values)
+            self.assertNotIn("hunter2", converted.report)
+            self.refused(converted, path)
+
+    def test_the_link_is_verified_unless_the_file_has_no_tls(self):
+        root = "sslRootCert: {name: ca, key: %s}"
+        for parameters, more, expected in (("sslmode: disable", root % "ca.crt", {"tls": "disable"}),
+                                           ("sslmode: require", root % "ca.crt", {"tls": "verify-ca", "caSecret": "ca"}),
+                                           ("sslmode: verify-full", root % "root.pem", {"tls": "verify-full", "caSecret": "db-source-ca"}),
+                                           ("", "", {"tls": "verify-ca", "caSecret": "db-source-ca"})):
+            converted = self.cnpg("replica: {enabled: true, source: old}", f"host: 'a,fd00::1', port: '6432', {parameters}", more)
+            self.holds(converted, {"source": {"address": "a:6432,[fd00::1]:6432", **expected}})
+
+
 class CloudNativePg(Case):
     def test_defaults(self):
         self.holds(convert(manifest("cnpg", "{storage: {size: 1Gi}}")), {
