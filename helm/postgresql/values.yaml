@@ -48,7 +48,7 @@ postgresql:
   hba: []
   # -- Roles that the primary creates and maintains, by name. Nothing is ever dropped. Each: options (any of superuser, createdb,
   # createrole, replication, nologin, noinherit), memberOf, connectionLimit, existingSecret, existingSecretKey (password), password: false
-  # for none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>, or into secretName; secretKeys adds
+  # to set none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>, or into secretName; secretKeys adds
   # keys to it, made of the others: {DATABASE_URL: "{uri}", postgres-password: "{password}"}.
   users: {}
   #  app: {options: [createdb]}
@@ -81,6 +81,11 @@ postgresql:
   cloneRate: "0"
   # -- Secret with tls.crt and tls.key (and ca.crt, if clients have certificates) for TLS of the clients' connections.
   serverTlsSecret: ""
+  serverTls:
+    # -- Instead, generate a certificate for the Services' names into the Secret <cluster>-server-tls. Its key ca.crt is what clients trust.
+    generate: false
+    # -- More names or IPv4 addresses for it, such as a load balancer's. A change restarts the pods, and keeps the authority.
+    names: []
   # -- Environment of the server and of the scripts. Variables of libpq, such as PGHOST and PGPASSWORD, do not reach them.
   env: []
   # -- ConfigMaps and Secrets with more of it: [{secretRef: {name: keys}}].
@@ -147,6 +152,16 @@ restore:
   time: ""
   # -- Secret with the key `identity`: the private key of an encrypted archive. May be deleted once the cluster exists.
   identitySecret: ""
+
+source:
+  # -- host:port of a PostgreSQL that a new cluster copies and then follows, until you run `mainstay promote`; several with commas. A cluster
+  # that exists keeps its role, and follows it only after `mainstay demote`. Every role with a password then needs existingSecret or
+  # password: false in postgresql.users. Two releases that follow each other need the same pgpass (postgresql.existingSecret).
+  address: ""
+  # -- Secret with the key ca.crt: the authority of the source's certificate.
+  caSecret: ""
+  # -- verify-full, verify-ca (the certificate need not name the host) or disable.
+  tls: verify-full
 
 # -- CPU and memory of the database.
 resources:
@@ -232,6 +247,16 @@ service:
     annotations: {}
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
+  # -- Service <cluster>-source, for source.address of another site: the primary or, while this cluster follows, its standby leader.
+  # Same settings. A release with source.address has it in any case.
+  source:
+    enabled: false
+    type: ClusterIP
+    port: 5432
+    nodePort: null
+    annotations: {}
+    loadBalancerSourceRanges: []
+    externalTrafficPolicy: ""
 # -- IPv4 or IPv6: the family of the pods' first address. Agents detect it; only older agents need this.
 ipFamily: IPv4
 
@@ -289,6 +314,9 @@ networkPolicy:
   strict: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may use the database. Empty: everybody.
   clients: []
+  # -- Peers that are the other site: they may use the database, too, and the pods may reach only them as their source. Empty: any address,
+  # on the ports of source.address.
+  source: []
   # -- Peers that may scrape. Empty: everybody.
   monitoring: []
   # -- Peers that are the API server (an ipBlock). Empty: any address, on apiServerPorts.

@@ -18,7 +18,10 @@ groups:
       group by (namespace, mainstay_io_cluster) (
       mainstay:watched{rules="postgresql/job=\"mainstay-postgresql\""}
       unless on (namespace, mainstay_io_cluster) (mainstay_lease_held{job="mainstay-postgresql"} == 1 unless on (namespace, mainstay_io_cluster, instance) mainstay_writable{job="mainstay-postgresql"} == 0)
-      unless on (namespace, mainstay_io_cluster) (mainstay_healthy{job="mainstay-postgresql"} == 1 unless on (namespace, mainstay_io_cluster) (mainstay_role{job="mainstay-postgresql", role="primary"} == 1 or mainstay_problem{job="mainstay-postgresql", topic="writes"}))
+      unless on (namespace, mainstay_io_cluster) (mainstay_source_following{job="mainstay-postgresql"} == 1 and on (namespace, mainstay_io_cluster, instance) mainstay_role{job="mainstay-postgresql", role="standby_leader"} == 1
+        and on (namespace, mainstay_io_cluster, instance) mainstay_lease_held{job="mainstay-postgresql"} == 1 and on (namespace, mainstay_io_cluster, instance) mainstay_up{job="mainstay-postgresql"} == 1
+        unless on (namespace, mainstay_io_cluster, instance) mainstay_problem{job="mainstay-postgresql", topic="writes"})
+      unless on (namespace, mainstay_io_cluster) (mainstay_healthy{job="mainstay-postgresql"} == 1 unless on (namespace, mainstay_io_cluster) (mainstay_role{job="mainstay-postgresql", role=~"primary|standby_leader"} == 1 or mainstay_problem{job="mainstay-postgresql", topic="writes"}))
       and on (namespace, mainstay_io_cluster) (max_over_time(mainstay_writable{job="mainstay-postgresql"}[1h]) == 1 or mainstay_lease_epoch{job="mainstay-postgresql"} > 1 or max_over_time(mainstay:watched{rules="postgresql/job=\"mainstay-postgresql\""}[1h] offset 15m)))
     for: 1m
     labels:
@@ -58,7 +61,9 @@ groups:
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} has to do without {{ $labels.member }}'
     expr: |-
       group by (namespace, mainstay_io_cluster, member) (mainstay_member_expected{job="mainstay-postgresql"} or label_replace(up{job="mainstay-postgresql", pod!=""}, "member", "$1", "pod", "(.+)")) unless group by (namespace, mainstay_io_cluster, member) (mainstay_healthy{job="mainstay-postgresql"} == 1 or label_replace(mainstay_up{job="mainstay-postgresql"} == 1 unless on (namespace, mainstay_io_cluster, instance) mainstay_healthy{job="mainstay-postgresql"}, "member", "$1", "pod", "(.+)")) or max by (namespace, mainstay_io_cluster, member) (mainstay_member_lag_bytes{job="mainstay-postgresql"} > 268435456 and on (namespace, mainstay_io_cluster, instance) mainstay_lease_held{job="mainstay-postgresql"} == 1
-        or mainstay_replay_backlog_bytes{job="mainstay-postgresql"} > 268435456)
+        or mainstay_replay_backlog_bytes{job="mainstay-postgresql"} > 268435456
+        or (mainstay_source_lag_bytes{job="mainstay-postgresql"} > 268435456 and on (namespace, mainstay_io_cluster, instance) mainstay_role{job="mainstay-postgresql", role="standby_leader"} == 1)
+          + on (namespace, mainstay_io_cluster, instance) group_left (member) 0 * mainstay_healthy{job="mainstay-postgresql"})
     for: 15m
     labels:
       severity: warning
@@ -112,8 +117,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayArchiveBehind
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} does not get its WAL to the storage'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_seconds{job="mainstay-postgresql"}[2m])) > 300
-      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_failing{job="mainstay-postgresql"}[2m])) == 1
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_seconds{job="mainstay-postgresql"}[2m])) > 300
+      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_failing{job="mainstay-postgresql"}[2m])) == 1)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-postgresql"} == 1
     for: 1m
     labels:
       severity: critical
@@ -127,8 +133,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayArchiveNearCap
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} will soon delete WAL that is not archived'
     expr: |-
-      100 * max by (namespace, mainstay_io_cluster) (mainstay_slot_retained_bytes{job="mainstay-postgresql", slot_name=~"mainstay_archive_.+"})
-      / min by (namespace, mainstay_io_cluster) (pg_settings_max_slot_wal_keep_size_bytes{job="mainstay-postgresql"} > 0) > 50
+      (100 * max by (namespace, mainstay_io_cluster) (mainstay_slot_retained_bytes{job="mainstay-postgresql", slot_name=~"mainstay_archive_.+"})
+      / min by (namespace, mainstay_io_cluster) (pg_settings_max_slot_wal_keep_size_bytes{job="mainstay-postgresql"} > 0) > 50)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-postgresql"} == 1
     for: 1m
     labels:
       severity: critical
@@ -141,9 +148,10 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayArchiveGap
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} has a time in its past that can never be restored'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap{job="mainstay-postgresql"}[2m])) == 1
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap{job="mainstay-postgresql"}[2m])) == 1
       unless time() - max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_oldest_restorable_timestamp_seconds{job="mainstay-postgresql"}[2m])) > 86400
-      unless max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap_by_restore{job="mainstay-postgresql"}[2m])) == 1
+      unless max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap_by_restore{job="mainstay-postgresql"}[2m])) == 1)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-postgresql"} == 1
     labels:
       severity: warning
       topic: gap
@@ -156,8 +164,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayBackupMissing
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} gets no new base backups'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_backup_overdue{job="mainstay-postgresql"}[2m])) == 1
-      or min_over_time(max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-postgresql"})[1h:]) == 1 and max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-postgresql"} offset 1h)
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_backup_overdue{job="mainstay-postgresql"}[2m])) == 1
+      or min_over_time(max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-postgresql"})[1h:]) == 1 and max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-postgresql"} offset 1h))
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-postgresql"} == 1
     labels:
       severity: warning
       topic: backup
@@ -170,8 +179,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayRestoreNotProven
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} failed its last restore drill, or the next one is overdue'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_failing{job="mainstay-postgresql"}[2m])) == 1
-      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_overdue{job="mainstay-postgresql"}[2m])) == 1
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_failing{job="mainstay-postgresql"}[2m])) == 1
+      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_overdue{job="mainstay-postgresql"}[2m])) == 1)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-postgresql"} == 1
     labels:
       severity: critical
       topic: drill
@@ -184,8 +194,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayDumpMissing
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} gets no new logical dumps'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_dump_overdue{job="mainstay-postgresql"}[2m])) == 1
-      or min_over_time(max by (namespace, mainstay_io_cluster) (mainstay_dump_failing{job="mainstay-postgresql"})[1h:]) == 1 and max by (namespace, mainstay_io_cluster) (mainstay_dump_failing{job="mainstay-postgresql"} offset 1h)
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_dump_overdue{job="mainstay-postgresql"}[2m])) == 1
+      or min_over_time(max by (namespace, mainstay_io_cluster) (mainstay_dump_failing{job="mainstay-postgresql"})[1h:]) == 1 and max by (namespace, mainstay_io_cluster) (mainstay_dump_failing{job="mainstay-postgresql"} offset 1h))
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-postgresql"} == 1
     labels:
       severity: warning
       topic: dump

@@ -18,7 +18,7 @@ groups:
       group by (namespace, mainstay_io_cluster) (
       mainstay:watched{rules="redis/job=\"mainstay-redis\""}
       unless on (namespace, mainstay_io_cluster) (mainstay_lease_held{job="mainstay-redis"} == 1 unless on (namespace, mainstay_io_cluster, instance) mainstay_writable{job="mainstay-redis"} == 0)
-      unless on (namespace, mainstay_io_cluster) (mainstay_healthy{job="mainstay-redis"} == 1 unless on (namespace, mainstay_io_cluster) (mainstay_role{job="mainstay-redis", role="primary"} == 1 or mainstay_problem{job="mainstay-redis", topic="writes"}))
+      unless on (namespace, mainstay_io_cluster) (mainstay_healthy{job="mainstay-redis"} == 1 unless on (namespace, mainstay_io_cluster) (mainstay_role{job="mainstay-redis", role=~"primary|standby_leader"} == 1 or mainstay_problem{job="mainstay-redis", topic="writes"}))
       and on (namespace, mainstay_io_cluster) (max_over_time(mainstay_writable{job="mainstay-redis"}[1h]) == 1 or mainstay_lease_epoch{job="mainstay-redis"} > 1 or max_over_time(mainstay:watched{rules="redis/job=\"mainstay-redis\""}[1h] offset 15m)))
     for: 1m
     labels:

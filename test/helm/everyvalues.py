@@ -158,8 +158,9 @@ class EveryValues:
                 selector = dict(service["spec"]["selector"])
                 kind = service["metadata"]["labels"]["mainstay.io/service"]
                 self.assertEqual(selector.pop("mainstay.io/role", None), {"primary": "primary", "replicas": "replica"}.get(kind))
+                self.assertEqual(selector.pop("mainstay.io/leader", None), {"source": "true"}.get(kind))
                 self.assertTrue(selector.items() <= labels.items())
-                self.assertEqual(service["spec"].get("publishNotReadyAddresses", False), kind in ("primary", "members", "sentinel"))
+                self.assertEqual(service["spec"].get("publishNotReadyAddresses", False), kind in ("primary", "source", "members", "sentinel"))
                 self.assertEqual(service["spec"].get("clusterIP") == "None", service["metadata"]["name"] == headless)
                 # Kubernetes before 1.33 does not look for names in init containers, which sidecars are.
                 spec = workload["spec"]["template"]["spec"]

@@ -24,6 +24,9 @@ LOSS = 'mainstay_event_timestamp_seconds,row="data.loss"'
 
 # A healthy member `a`. A case replaces series of it, or removes them with None.
 WELL = {name: "1x200" for name in ("up", "mainstay_up", PRIMARY, HELD, WRITABLE, HEALTHY, READY, 'mainstay_member_expected,member="a"')}
+LEADER, FOLLOWING, LAG = 'mainstay_role,role="standby_leader"', "mainstay_source_following", "mainstay_source_lag_bytes"
+FOLLOWER = {PRIMARY: "0x200", WRITABLE: "0x200", LEADER: "1x200", FOLLOWING: "1x200", "mainstay_source_streaming": "1x200", LAG: "0x200",
+            "mainstay_lease_epoch": "5x200"}
 NOBODY = dict.fromkeys(WELL)
 DISK = {'mainstay_disk_size_bytes,volume="data"': "1000x20"}
 FREE = 'mainstay_disk_available_bytes,volume="data"'
@@ -90,8 +93,20 @@ BACKUPS = [
     ({"mainstay_restore_drill_overdue": "0 1 0"}, {1: "RestoreNotProven", 2: None}),
     ({"mainstay_backup_failing": "1 1 0", "mainstay_dump_failing": "1 1 0"}, {1: None}),  # at a first install
 ]
+WITH_SOURCE = [
+    (FOLLOWER, {2: None, 100: None}),
+    # A standby leader without the lock, without its database, or in a cluster that was promoted and does not open.
+    *(({**FOLLOWER, series: "1 0 0 1"}, {1: None, 2: "NoPrimary", 3: None}) for series in (HELD, "mainstay_up", FOLLOWING)),
+    ({**FOLLOWER, LEADER: "1 0x9", HELD: "1 0x9", HEALTHY: "1x4 0x5"}, {4: None, 6: "NoPrimary"}),  # a replica that streams vouches for one
+    ({**FOLLOWER, problem("writes"): "_ 1 1 stale"}, {1: None, 2: "NoPrimary", 3: None}),  # demoted, and the other site is not promoted
+    ({**FOLLOWER, "mainstay_source_streaming": "0x20", LAG: None, problem("other"): "1x20"}, {14: None, 15: "StatusWarning"}),
+    ({**FOLLOWER, LAG: "268435456 268435457x16 0"}, {15: None, 16: "MemberUnhealthy", 18: None}),
+    # What a demoted primary left of its backups, until it is promoted again.
+    ({**FOLLOWER, **{f"mainstay_{flag}": "1x99" for flag in FLAGS}}, {2: None, 95: None}),
+    ({**FOLLOWER, FOLLOWING: "1x4 0x4", WRITABLE: "0x4 1x4", ARCHIVE: "900x9", CAP: "1000x9"}, {4: None, 6: "ArchiveNearCap"}),
+]
 CASES = {
-    "postgresql": ALL + WITH_PRIMARY + BACKUPS + [
+    "postgresql": ALL + WITH_PRIMARY + WITH_SOURCE + BACKUPS + [
         ({ARCHIVE: "500 500 501 501 16", CAP: "1000x4"}, {1: None, 2: None, 3: "ArchiveNearCap", 4: None}),
         ({ARCHIVE: "900x4", CAP: "-1x4"}, {4: None}),
         ({ARCHIVE: "16x4", 'mainstay_slot_retained_bytes,slot_name="debezium"': "900x4", CAP: "1000x4"}, {4: None}),

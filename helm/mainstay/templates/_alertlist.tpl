@@ -2,6 +2,7 @@
 The alerts, as YAML for _alerts.tpl. The manual has a runbook for each.
 
   of        who has it: primary (the engines with one), postgresql, redis, rabbitmq, backups, drills; default: all
+            (a cluster that follows a source makes no backups, and has none of those alerts meanwhile)
   only      the one engine among those that has it
   except    what is different for an engine
   topics    the mainstay_problem that its text quotes. While it fires, MainstayStatusWarning leaves the topic `covers` to it.
@@ -11,11 +12,12 @@ The alerts, as YAML for _alerts.tpl. The manual has a runbook for each.
   run       the arguments of the command that tells more
 
 Words that are replaced: SELECT (the cluster's series), CLUSTER (its labels), WATCHED (a series that exists even without agents), MEMBERS and
-HEALTHY (a series for each such member), LAGGING, AVAILABLE, SPOOL, THRESHOLD, WINDOW, SECONDS (of the window). Texts also have WHERE (the member), and OWN
+HEALTHY (a series for each such member), LAGGING, FOLLOWING, AVAILABLE, SPOOL, THRESHOLD, WINDOW, SECONDS (of the window). Texts also have WHERE (the member), and OWN
 with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] are the braces of Prometheus' templates.
 */}}
 {{- define "mainstay.alerts.list" -}}
 # An agent that is older than mainstay_writable has only the lease to show. Replicas that stream vouch for a primary that is not scraped.
+# A cluster that follows a source is meant to accept no writes, so there a standby leader that runs counts.
 # A new cluster gets a quarter of an hour to pull its images.
 - alert: MainstayNoPrimary
   of: [primary]
@@ -23,8 +25,8 @@ with its arguments NAMES (the series of the alert's cluster, for printf). [[ ]] 
   for: 1m
   expr: |-
     WATCHED
-    unless on (CLUSTER) (mainstay_lease_held{SELECT} == 1 unless on (CLUSTER, instance) mainstay_writable{SELECT} == 0)
-    unless on (CLUSTER) (mainstay_healthy{SELECT} == 1 unless on (CLUSTER) (mainstay_role{SELECT, role="primary"} == 1 or mainstay_problem{SELECT, topic="writes"}))
+    unless on (CLUSTER) (mainstay_lease_held{SELECT} == 1 unless on (CLUSTER, instance) mainstay_writable{SELECT} == 0)FOLLOWING
+    unless on (CLUSTER) (mainstay_healthy{SELECT} == 1 unless on (CLUSTER) (mainstay_role{SELECT, role=~"primary|standby_leader"} == 1 or mainstay_problem{SELECT, topic="writes"}))
     and on (CLUSTER) (max_over_time(mainstay_writable{SELECT}[1h]) == 1 or mainstay_lease_epoch{SELECT} > 1 or max_over_time(WATCHED[1h] offset 15m))
   summary: accepts no writes
   effect: Clients cannot write.

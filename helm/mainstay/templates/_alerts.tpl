@@ -88,9 +88,14 @@ alerts.labels.release and mainstay.podMonitor.labels.release to that release's n
 {{- $series = printf "mainstay:watched{rules=%q}" $watched.labels.rules -}}
 {{- $command = "mainstay" -}}
 {{- end -}}
+{{- $hasSource := eq .engine "postgresql" -}}
+{{- $leader := `on (CLUSTER, instance) mainstay_role{SELECT, role="standby_leader"} == 1` -}}
+{{- $following := printf "\nunless on (CLUSTER) (mainstay_source_following{SELECT} == 1 and %s\n  and on (CLUSTER, instance) mainstay_lease_held{SELECT} == 1 and on (CLUSTER, instance) mainstay_up{SELECT} == 1\n  unless on (CLUSTER, instance) mainstay_problem{SELECT, topic=\"writes\"})" $leader -}}
+{{- $behindSource := printf "\n  or (mainstay_source_lag_bytes{SELECT} > THRESHOLD and %s)\n    + on (CLUSTER, instance) group_left (member) 0 * mainstay_healthy{SELECT}" $leader -}}
 {{- /* In a pod the member's name is the pod's, which is all that older agents and those that do not answer give. */ -}}
 {{- $words := list
-  (list "LAGGING" (ternary "" "or max by (CLUSTER, member) (mainstay_member_lag_bytes{SELECT} > THRESHOLD and on (CLUSTER, instance) mainstay_lease_held{SELECT} == 1\n  or mainstay_replay_backlog_bytes{SELECT} > THRESHOLD)" (eq .engine "rabbitmq")))
+  (list "LAGGING" (ternary "" (printf "or max by (CLUSTER, member) (mainstay_member_lag_bytes{SELECT} > THRESHOLD and on (CLUSTER, instance) mainstay_lease_held{SELECT} == 1\n  or mainstay_replay_backlog_bytes{SELECT} > THRESHOLD%s)" (ternary $behindSource "" $hasSource)) (eq .engine "rabbitmq")))
+  (list "FOLLOWING" (ternary $following "" $hasSource))
   (list "AVAILABLE" (ternary "clamp_min(mainstay_disk_available_bytes{SELECT} - ignoring (volume) group_left rabbitmq_disk_space_available_limit_bytes{SELECT} or mainstay_disk_available_bytes{SELECT}, 0)" "mainstay_disk_available_bytes{SELECT}" (eq .engine "rabbitmq")))
   (list "MEMBERS" `group by (CLUSTER, member) (mainstay_member_expected{SELECT} or label_replace(up{SELECT, pod!=""}, "member", "$1", "pod", "(.+)"))`)
   (list "HEALTHY" `group by (CLUSTER, member) (mainstay_healthy{SELECT} == 1 or label_replace(mainstay_up{SELECT} == 1 unless on (CLUSTER, instance) mainstay_healthy{SELECT}, "member", "$1", "pod", "(.+)"))`)
@@ -103,6 +108,9 @@ alerts.labels.release and mainstay.podMonitor.labels.release to that release's n
   (list "[[" "{{") (list "]]" "}}") -}}
 {{- $rules := list $watched -}}
 {{- range $a := (include "mainstay.alerts.chosen" . | fromJson).list -}}
+{{- if and $hasSource (has (first ($a.of | default (list "all"))) (list "backups" "drills")) -}}
+{{- $_ := set $a "expr" (printf "(%s)\nunless on (CLUSTER) mainstay_source_following{SELECT} == 1" $a.expr) -}}
+{{- end -}}
 {{- $window := $a.window | default "0s" -}}
 {{- $seconds := mul (regexFind "^[0-9]+" $window | int64) (get (dict "s" 1 "m" 60 "h" 3600 "d" 86400) (regexFind "[smhd]$" $window)) -}}
 {{- $summary := ternary (printf "[[ if ANSWERS ]]%s[[ else ]]does not answer[[ end ]]" $a.summary) $a.summary (hasKey $a "agents") -}}

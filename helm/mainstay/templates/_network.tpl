@@ -1,6 +1,7 @@
 {{/*
 Who may talk to the pods and whom they may talk to. Dict: root, port (of the database), and optionally more (list of further ports for clients), members (list
-of further ports of members for each other), storage (rules of egress to the backups' storage), drill (true: there are pods that need only that).
+of further ports of members for each other), storage (rules of egress to the backups' storage), drill (true: there are pods that need only that), ingress and
+egress (more rules for the members).
 Top-level values read: networkPolicy, extraContainers.
 */}}
 
@@ -51,7 +52,7 @@ spec:
     {{- range .root.Values.extraContainers }}{{ range .ports }}{{ $declared = append $declared .containerPort }}{{ end }}{{ end }}
     - ports: {{ concat (include "mainstay.policy.ports" $declared | fromJsonArray) (include "mainstay.policy.otherPorts" (concat $own $served (list $v.ports.http)) | fromJsonArray) | toJson }}
     {{- end }}
-    {{- with $n.extraIngress }}
+    {{- with concat (.ingress | default list) ($n.extraIngress | default list) }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
   egress:
@@ -63,7 +64,7 @@ spec:
     - to: {{ toJson $members }}
       ports: {{ include "mainstay.policy.ports" (prepend $own .port) }}
     {{- include "mainstay.policy.apiServer" .root | nindent 4 }}
-    {{- with concat $storage ($n.extraEgress | default list) }}
+    {{- with concat $storage (.egress | default list) ($n.extraEgress | default list) }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
     {{- end }}

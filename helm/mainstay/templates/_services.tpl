@@ -1,15 +1,16 @@
 {{/*
 Services of a cluster: <cluster> (the primary; `client`, where there is none: every member that is ready), <cluster>-ro (replicas),
 <cluster>-r (any member), <cluster>-members (headless: names of the pods). Dict: root, port (of the database), portName, appProtocol,
+source (optional: the settings of <cluster>-source, which leads to the lock's holder also while the cluster follows another),
 agentPort (optional: {name, port, service}: a port that every member's agent has for clients; its Service is <cluster>-<name>),
 ports (optional: list of {name, port}: more of the database's ports in the Services for clients), servicePort (optional: instead of what the values say), memberPorts (optional: list of
 {name, port}: more in the headless one). The agents' ports by their numbers: before Kubernetes 1.33 a Service does not find the names of a
 sidecar's ports, and has no endpoints. Top-level values read: those of service.{primary, client, replicas, any} that the chart has.
 */}}
 
-{{/* The name of one of them. Dict: root, key (primary, client, replicas or any). */}}
+{{/* The name of one of them. Dict: root, key (primary, client, replicas, any or source). */}}
 {{- define "mainstay.serviceName" -}}
-{{- (dig .key "name" "" (.root.Values.service | default dict)) | default (print (include "mainstay.fullname" .root) (get (dict "replicas" "-ro" "any" "-r") .key)) -}}
+{{- (dig .key "name" "" (.root.Values.service | default dict)) | default (print (include "mainstay.fullname" .root) (get (dict "replicas" "-ro" "any" "-r" "source" "-source") .key)) -}}
 {{- end -}}
 
 {{/* The primary's Service, if the agents may move it themselves. A Role of one's own has that right only if the value says so. */}}
@@ -35,9 +36,9 @@ sidecar's ports, and has no endpoints. Top-level values read: those of service.{
 {{- define "mainstay.services" -}}
 {{- $full := include "mainstay.fullname" .root -}}
 {{- $names := dict (include "mainstay.headlessName" .root) "members" -}}
-{{- $kinds := list (dict "key" "primary" "role" "primary") (dict "key" "client") (dict "key" "replicas" "role" "replica") (dict "key" "any") -}}
+{{- $kinds := list (dict "key" "primary" "role" "primary") (dict "key" "client") (dict "key" "replicas" "role" "replica") (dict "key" "any") (dict "key" "source") -}}
 {{- range $kinds }}
-{{- $s := get $.root.Values.service .key | default dict }}
+{{- $s := ternary $.source (get $.root.Values.service .key) (eq .key "source") | default dict }}
 {{- if $s.enabled }}
 ---
 apiVersion: v1
@@ -46,7 +47,7 @@ metadata:
   {{- include "mainstay.service.metadata" (dict "root" $.root "name" (include "mainstay.serviceName" (dict "root" $.root "key" .key)) "key" .key "settings" $s "names" $names) | nindent 2 }}
 spec:
   {{- include "mainstay.service.spec" $s | nindent 2 }}
-  {{- if eq .key "primary" }}
+  {{- if has .key (list "primary" "source") }}
   # The label alone decides: it is given by the agent that holds the lock and taken off before the next promotion. Readiness lags it
   # by a probe, which would only lengthen an outage; and a primary that is handing over serves until it did.
   publishNotReadyAddresses: true
@@ -60,6 +61,9 @@ spec:
     {{- include "mainstay.selectorLabels" $.root | nindent 4 }}
     {{- with .role }}
     mainstay.io/role: {{ . }}
+    {{- end }}
+    {{- if eq .key "source" }}
+    mainstay.io/leader: "true"
     {{- end }}
 {{- end }}
 {{- end }}

@@ -120,7 +120,7 @@
 {{- $databases = append $databases $one -}}
 {{- end -}}
 {{- $parameters := dict -}}
-{{- if $p.serverTlsSecret -}}
+{{- if include "postgresql.serverTlsSecret" . -}}
 {{- $parameters = dict "ssl" "on" "ssl_cert_file" "/etc/mainstay/server-tls/tls.crt" "ssl_key_file" "/etc/mainstay/server-tls/tls.key" -}}
 {{- end -}}
 {{- range $name, $value := $p.parameters }}{{- $_ := set $parameters $name (ternary (ternary "on" "off" (eq (toString $value) "true")) (include "mainstay.plain" $value) (kindIs "bool" $value)) -}}{{- end -}}
@@ -148,12 +148,12 @@
 {{- if ne .fullInterval "168h" }}{{- $_ := set $backup "full_interval" .fullInterval -}}{{- end -}}
 {{- if ne .dumps.interval "0s" }}{{- $_ := set $backup "dumps" .dumps -}}{{- end -}}
 {{- end -}}
-{{- toJson (set (include "mainstay.backup.config" (dict "root" . "backup" $backup) | fromJson) "postgresql" $pg) -}}
+{{- toJson (merge (set (include "mainstay.backup.config" (dict "root" . "backup" $backup) | fromJson) "postgresql" $pg) (include "postgresql.source.config" . | fromJson)) -}}
 {{- end -}}
 
 {{/* What a running member cannot take over: a change of it restarts the pods. */}}
 {{- define "postgresql.restartConfig" -}}
 {{- include "mainstay.restartConfig" (dict "root" . "engine" "postgresql" "section" "postgresql" "config" (include "postgresql.agentConfig" . | fromJson)
-  "restartParameters" (include "postgresql.restartParameters" .)
+  "restartParameters" (include "postgresql.restartParameters" .) "more" (include "postgresql.serverTlsNames" . | fromJsonArray)
   "reloadable" (list "hba" "users" "databases" "slot_wal_cap" "clone_rate" "start_timeout" "stop_timeout" "clone_timeout" "initdb")) -}}
 {{- end -}}

@@ -3,6 +3,9 @@
 {{- include "postgresql.refuseMajor" . -}}
 {{- $p := .Values.postgresql -}}
 {{- $storage := include "mainstay.backup.access" (dict "root" .) | fromYaml -}}
+{{- $serverTls := include "postgresql.serverTlsSecret" . -}}
+{{- $sourceCa := (include "postgresql.source" . | fromJson).caSecret -}}
+{{- $sourceMount := dict "name" "source-ca" "mountPath" "/etc/mainstay/source" "readOnly" true -}}
 {{- $dataMount := include "postgresql.dataMount" . -}}
 {{- $walMount := include "postgresql.walMount" . -}}
 {{- $users := include "postgresql.users" . | fromJson -}}
@@ -53,6 +56,9 @@ initContainers:
   {{- if $withPassword }}
   {{- $mounts = append $mounts (dict "name" "users" "mountPath" "/etc/mainstay/users" "readOnly" true) }}
   {{- end }}
+  {{- if $sourceCa }}
+  {{- $mounts = append $mounts $sourceMount }}
+  {{- end }}
   {{- $mounts = concat $mounts $storage.mounts }}
   {{- include "mainstay.agent.container" (dict "root" . "databasePort" 5432 "mounts" $mounts
     "env" (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
@@ -90,7 +96,10 @@ containers:
       {{- if include "postgresql.mayBeNameless" . }}
       - {name: passwords, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
       {{- end }}
-      {{- if $p.serverTlsSecret }}
+      {{- if $sourceCa }}
+      - {{ toJson $sourceMount }}
+      {{- end }}
+      {{- if $serverTls }}
       - {name: server-tls, mountPath: /etc/mainstay/server-tls, readOnly: true}
       {{- end }}
       {{- range include "postgresql.initVolumes" . | fromYamlArray }}
@@ -115,9 +124,14 @@ volumes:
   {{- with $storage.volumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
-  {{- if $p.serverTlsSecret }}
+  {{- with $sourceCa }}
+  # Optional: a cluster that accepts writes must start without it. The Secret may also hold the source's key.
+  - name: source-ca
+    secret: {secretName: {{ quote . }}, defaultMode: 0440, optional: true, items: [{key: ca.crt, path: ca.crt}]}
+  {{- end }}
+  {{- with $serverTls }}
   - name: server-tls
-    secret: {secretName: {{ $p.serverTlsSecret | quote }}, defaultMode: 0440}
+    secret: {secretName: {{ quote . }}, defaultMode: 0440}
   {{- end }}
   {{- with include "postgresql.initVolumes" . | fromYamlArray }}
   {{- toYaml . | nindent 2 }}

@@ -11,4 +11,5 @@
   "scheme" "postgresql" "port" $.Values.service.primary.port "path" $database "more" (dict "dbname" $database)) | fromJson) -}}
 {{- end -}}
 {{- end -}}
+{{- $secrets = concat $secrets (include "postgresql.serverTlsSecrets" . | fromJsonArray) -}}
 {{ include "mainstay.secrets" (dict "root" . "secrets" $secrets "container" "postgres" "record" $record) }}

@@ -11,6 +11,8 @@
 {{- define "postgresql.testScript" -}}
 {{- $tested := include "postgresql.tested" . | fromJson -}}
 {{- $db := $tested.db -}}{{- $name := $tested.name -}}
+{{- $source := (.Values.source | default dict).address -}}
+{{- $leaderPort := int (include "postgresql.source.service" . | fromJson).port -}}
 {{- $anyPort := ternary .Values.service.any.port .Values.service.primary.port .Values.service.any.enabled }}
 PATH={{ include "postgresql.binDir" $ }}:$PATH
 {{ include "mainstay.test.again" . }}
@@ -19,6 +21,21 @@ umask 077
 printf '*:*:*:%s:%s\n' {{ $name }} "$(sed -n '1{s/[\\:]/\\&/g;p;}' /etc/mainstay/user/password)" > /tmp/pgpass
 sql() { psql -h "$1" -p "$2" -U {{ $name }} -d {{ $db }} -v ON_ERROR_STOP=1 -XAtqc "$3"; }
 primary() { sql "$PRIMARY" {{ int $.Values.service.primary.port }} "$1"; }
+{{- if $source }}
+# Only the cluster knows whether it follows.
+leader() { sql "$LEADER" {{ $leaderPort }} "$1"; }
+ask() { follows=$(leader "SELECT pg_is_in_recovery()"); }
+again ask
+if [ "$follows" = t ]; then
+  streams() { [ "$(leader "SELECT count(*) FROM pg_stat_wal_receiver")" = 1 ]; }
+  again streams
+  {{- if .Values.service.any.enabled }}
+  again sql "$ANY" {{ int $anyPort }} "SELECT 1" > /dev/null
+  {{- end }}
+  echo "the cluster streams from its source and serves reads; nothing was written"
+  exit 0
+fi
+{{- end }}
 mark=$(date +%s)-$$
 echo "writing through $PRIMARY"
 again primary "CREATE TABLE IF NOT EXISTS mainstay_helm_test (mark text)"
@@ -28,6 +45,12 @@ seen() { [ "$(sql "$ANY" {{ int $anyPort }} "SELECT count(*) > 0 FROM mainstay_h
 again seen
 primary "DROP TABLE mainstay_helm_test"
 echo "written and read"
+{{- else if $source }}
+# Without a login this cannot tell whether the cluster follows, and then the primary's Service is empty.
+again pg_isready -h "$LEADER" -p {{ $leaderPort }}
+{{- if .Values.service.any.enabled }}
+again pg_isready -h "$ANY" -p {{ int $anyPort }}
+{{- end }}
 {{- else }}
 # No database with an owner in the values: nobody may log in over the network.
 again pg_isready -h "$PRIMARY" -p {{ int $.Values.service.primary.port }}
@@ -40,9 +63,13 @@ again pg_isready -h "$ANY" -p {{ int $anyPort }}
 {{- if $tested.db -}}
 {{- $secret = dict "secret" (include "mainstay.userSecret" (dict "root" . "name" $tested.name "user" $tested.user)) "key" ($tested.user.existingSecretKey | default "password") -}}
 {{- end -}}
+{{- $env := list
+  (dict "name" "PGCONNECT_TIMEOUT" "value" "3")
+  (dict "name" "PGPASSFILE" "value" "/tmp/pgpass")
+  (dict "name" "PRIMARY" "value" (include "mainstay.clientHost" .))
+  (dict "name" "ANY" "value" (printf "%s.%s.svc" $any .Release.Namespace)) -}}
+{{- if (.Values.source | default dict).address -}}
+{{- $env = append $env (dict "name" "LEADER" "value" (printf "%s.%s.svc" (include "mainstay.serviceName" (dict "root" . "key" "source")) .Release.Namespace)) -}}
+{{- end -}}
 {{- include "mainstay.test" (dict "root" . "image" (include "postgresql.image" .) "pullPolicy" .Values.image.pullPolicy "script" (include "postgresql.testScript" .)
-  "secret" $secret "env" (list
-    (dict "name" "PGCONNECT_TIMEOUT" "value" "3")
-    (dict "name" "PGPASSFILE" "value" "/tmp/pgpass")
-    (dict "name" "PRIMARY" "value" (include "mainstay.clientHost" .))
-    (dict "name" "ANY" "value" (printf "%s.%s.svc" $any .Release.Namespace)))) }}
+  "secret" $secret "env" $env) }}
