@@ -69,7 +69,7 @@ bool Contains(const std::vector<Name>& names, const Name& name);
 // ---- effects (effects.cc) ----
 void SetPhase(Context& c, Phase phase);  // also begins and ends the phases' parts of the state
 void SendRead(Context& c);
-Record NextRecord(const Context& c);  // the view with renewal + 1 and the members as last reported
+Record NextRecord(const Context& c);      // the view with renewal + 1 and the members as last reported
 Record NewTerm(Context& c, Epoch epoch);  // NextRecord under that epoch, without voters
 void Write(Context& c, Record next, Purpose purpose);
 // Enters kAcquiring with the write of `next`. `in_place`: see Opening.
@@ -138,7 +138,7 @@ void AskToFreeze(Context& c, const Name& name);
 void StartAttempt(Context& c, Cause cause);
 Record AcquiredRecord(const Context& c);
 
-// ---- an outside source (source_proof.cc, rows_source.cc), rules X1-X3 ----
+// ---- an outside source (source_proof.cc, rows_source.cc, rows_standby_leader.cc), rules X1-X3 ----
 
 // Why the pending request must be refused; "" if it may go on.
 std::string RefusePromotion(const State& s, const SourceFindings& f);
@@ -148,12 +148,13 @@ std::string LastWrite(const SourceFindings& f);
 Site FirstSite(const State& s);  // of a cluster that begins as a follower, under the attempt's epoch
 Site ShownSite(const State& s);
 std::string DemotionWaitsFor(const State& s);  // "": nothing, or no demotion is under way
-void IngestSourceDone(Context& c, const EngineDone& e, const EngineRequest& op);
+void IngestSourceAsked(Context& c, const EngineDone& e);
+void IngestSourceFollowed(Context& c, const EngineDone& e, const EngineRequest& op);
 
 // ---- rows ----
 // The pending durability request is in the record, so any primary will apply it.
 bool DurabilityRecorded(const State& s);
-bool Dead(const State& s);        // the local database is known to be down
+bool Dead(const State& s);  // the local database is known to be down
 bool MayBeOpen(const State& s);
 bool MayWrite(const Context& c);  // a write to the lock is allowed now (R2)
 bool PassedRecentProbe(

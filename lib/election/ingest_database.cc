@@ -225,7 +225,8 @@ void IngestEngine(Context& c, const EngineDone& e) {
   s.engine = EngineRequest{};
   s.engine_done_at = c.now;
   // A source that is away must not delay the operations on the local database.
-  if (op.op == EngineOp::kFollowSource || op.op == EngineOp::kAskSource) return IngestSourceDone(c, e, op);
+  if (op.op == EngineOp::kAskSource) return IngestSourceAsked(c, e);
+  if (op.op == EngineOp::kFollowSource) return IngestSourceFollowed(c, e, op);
   if (e.ok) {
     IngestEngineOk(c, e, op);
     return;

@@ -260,9 +260,8 @@ absl::Status ReadState(const JsonView& from, Record* out) {
 absl::Status CheckSchema(const JsonView& state) {
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t v, state.Int("v", 1, INT64_MAX));
   if (v <= kNewestFormat) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("state.v: ", v,
-                                                 " was written by a newer version, this one reads ",
-                                                 kNewestFormat, "; upgrade this member"));
+  const auto newer = absl::StrCat(v, " was written by a newer version, this one reads ", kNewestFormat);
+  return absl::InvalidArgumentError(absl::StrCat("state.v: ", newer, "; upgrade this member"));
 }
 
 // The leader annotation is derived from the state, so its other fields must match the state too.

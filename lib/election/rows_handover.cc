@@ -111,7 +111,7 @@ bool SwitchoverAsked(const Context& c) {
                                                                           Ready(c, s.admin->target)));
   // No switchover while the lock's store is down: the lock could not be released.
   const bool reached = MustStepDown(s) || s.store_failures == 0;
-  return (asked || MustStepDown(s)) && reached && EngineIdle(s) && StoreIdle(s) && Permitted(s, c.now) &&
+  return (asked || MustStepDown(s)) && reached && EngineFree(s) && StoreIdle(s) && Permitted(s, c.now) &&
          !s.must_read;
 }
 

@@ -103,6 +103,9 @@ bool RestoreAt(const State& s, Restore::Step step);
 void EndRestore(Context& c, const std::string& problem);  // "": it succeeded
 
 // rows_source.cc
+bool Demoting(const State& s);  // `mainstay demote` was accepted and has no answer yet
+bool EngineFree(const State& s);
+void IntendSite(Context& c, Site site);
 bool SiteTermDue(const Context& c);
 void ActSiteTerm(Context& c);
 bool SiteRecorded(const Context& c);
@@ -127,10 +130,12 @@ bool DemotionKnown(const Context& c);
 void ActConfirmDemotion(Context& c);
 bool DemoteDone(const Context& c);
 void ActDemoteDone(Context& c);
-bool WritableFollower(const Context& c);
-void ActWritableFollower(Context& c);
 bool Superseded(const Context& c);
 void ActSuperseded(Context& c);
+
+// rows_standby_leader.cc
+bool WritableFollower(const Context& c);
+void ActWritableFollower(Context& c);
 bool TurnPassed(const Context& c);
 void ActNoteTurn(Context& c);
 bool RejoinDue(const Context& c);

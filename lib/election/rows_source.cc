@@ -1,9 +1,8 @@
-// A cluster that follows an outside source, and its way in and out of that (rows source.*, promote.*,
-// demote.*; rules X1-X3: docs/ARCHITECTURE.md).
+// Promotion and demotion of a cluster beside an outside source (rows promote.*, demote.*, some of source.*;
+// rules X1-X3: docs/ARCHITECTURE.md).
 //
-// The holder of such a cluster is its standby leader. It is in kPrimary like any holder, but its database is a
-// standby that streams from the source. Every change of Record::site takes the same steps: a row puts it into
-// State::next_site, source.term records it under a new epoch, and only then the database changes its role.
+// Every change of Record::site takes the same steps: a row puts it into State::next_site, source.term records it
+// under a new epoch, and only then the database changes its role.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -14,21 +13,11 @@
 namespace mainstay::election {
 namespace {
 
-// The most that a failover at the source may take back without an administrator: one segment of WAL.
-constexpr uint64_t kMaxFork = uint64_t{16} << 20;
-
 bool AsksToMove(const State& s) {
   return s.admin && (s.admin->kind == AdminKind::kPromote || s.admin->kind == AdminKind::kDemote);
 }
 
 bool Promotes(const State& s) { return s.admin && s.admin->kind == AdminKind::kPromote; }
-
-bool Demoting(const State& s) { return AsksToMove(s) && !Promotes(s) && s.admin->begun; }
-
-// An attempt to reach the source gives way; a rewind does not.
-bool EngineFree(const State& s) {
-  return EngineIdle(s) || (s.engine.op == EngineOp::kFollowSource && !s.engine.discard);
-}
 
 bool Leaving(const State& s) { return s.shutdown || s.memory.fenced; }
 
@@ -47,37 +36,6 @@ std::string NewSiteId(const State& s) {
   return absl::StrCat(absl::Hex(Fnv1a64(s.set->identity, Fnv1a64(s.set->cluster)), absl::kZeroPad16));
 }
 
-void Intend(Context& c, Site site) {
-  if (site.id.empty()) site.id = NewSiteId(c.s);
-  site.since = 0;
-  c.s.next_site = std::move(site);
-}
-
-bool StandbyLeaderIdle(const State& s) {
-  return s.standby_leader && s.view->site.following && !s.next_site && EngineIdle(s) && !s.shutdown &&
-         s.db.state == DbState::kRunning;
-}
-
-bool ShownAsRecorded(const State& s) {
-  return s.standby_leader->shown == ShownSite(s) &&
-         s.applied_key == SyncKey(s.set->self.name, s.view->epoch, {}, s.view->members);
-}
-
-void StartFollowing(Context& c, bool discard) {
-  EngineRequest op;
-  op.op = EngineOp::kFollowSource;
-  op.epoch = c.s.view->epoch;
-  op.discard = discard;
-  StartEngine(c, std::move(op));
-}
-
-// X3: what this cluster acknowledged itself may exist nowhere else.
-bool MayDiscard(const State& s, const SourceFindings& f) {
-  if (f.harmless || (Demoting(s) && s.admin->force)) return true;
-  const Site& site = s.view->site;
-  return !site.superseded && f.shared >= site.end && f.own_end - std::min(f.own_end, f.shared) <= kMaxFork;
-}
-
 }  // namespace
 
 Site FirstSite(const State& s) { return {.id = NewSiteId(s), .since = s.attempt.epoch, .following = true}; }
@@ -88,26 +46,27 @@ Site ShownSite(const State& s) {
   return site;
 }
 
-void IngestSourceDone(Context& c, const EngineDone& e, const EngineRequest& op) {
+bool Demoting(const State& s) { return AsksToMove(s) && !Promotes(s) && s.admin->begun; }
+
+// An attempt to reach the source gives way; a rewind does not.
+bool EngineFree(const State& s) {
+  return EngineIdle(s) || (s.engine.op == EngineOp::kFollowSource && !s.engine.discard);
+}
+
+void IntendSite(Context& c, Site site) {
+  if (site.id.empty()) site.id = NewSiteId(c.s);
+  site.since = 0;
+  c.s.next_site = std::move(site);
+}
+
+void IngestSourceAsked(Context& c, const EngineDone& e) {
   State& s = c.s;
-  if (op.op == EngineOp::kAskSource) {
-    if (!AsksToMove(s) || s.admin->ask != op.id) return;
-    if (e.ok) {
-      s.admin->findings = e.findings;
-    } else {
-      FinishAdminRequest(c, AdminStatus::kFailed, "nothing was changed: " + e.detail);
-    }
-    return;
+  if (!AsksToMove(s) || s.admin->ask != e.id) return;
+  if (e.ok) {
+    s.admin->findings = e.findings;
+  } else {
+    FinishAdminRequest(c, AdminStatus::kFailed, "nothing was changed: " + e.detail);
   }
-  if (!s.standby_leader) return;
-  StandbyLeader& leader = *s.standby_leader;
-  // The server needs a moment to connect, and tries again by itself meanwhile.
-  Retry(c, &leader.next_attempt, e.ok ? 4 : leader.attempts);
-  leader.attempts++;
-  if (e.ok && op.discard) s.memory.lineage = s.open_epoch = op.epoch;  // S6: it is another log now
-  if (e.ok || !e.findings.diverged || s.next_site || !MayDiscard(s, e.findings)) return;
-  leader.rejoins = true;
-  Intend(c, {.id = s.view->site.id, .following = true, .turn = s.view->site.turn});
 }
 
 // ---- the change of the record ----
@@ -122,7 +81,7 @@ bool SiteTermDue(const Context& c) {
 void ActSiteTerm(Context& c) {
   State& s = c.s;
   Site& site = *s.next_site;
-  if (s.handover && !site.superseded) site.end = s.demotion->log_end->offset;
+  if (s.handover && s.demotion->log_end) site.end = s.demotion->log_end->offset;
   site.since = site.following ? std::max(s.view->epoch, s.memory.max_epoch) + 1 : s.saved.promised;
   Record r = NewTerm(c, site.since);
   r.site = site;
@@ -178,13 +137,13 @@ void ActPromote(Context& c) {
   c.facts = absl::StrCat(s.admin->force ? "an administrator accepted a loss" : "the source has stopped",
                          "; the log ends at ", f.own_end, ", turn ", turn);
   s.admin->begun = true;
-  Intend(c, {.id = own.id, .turn = std::min(turn, kMaxTurn), .end = f.own_end});
+  IntendSite(c, {.id = own.id, .turn = std::min(turn, kMaxTurn), .end = f.own_end});
 }
 
 bool PromiseToSelfDue(const Context& c) {
   const State& s = c.s;
-  return s.next_site && !s.next_site->following && s.saved.promised <= s.view->epoch && EngineFree(s) &&
-         c.now >= s.engine_retry;
+  return s.next_site && !s.next_site->following && !Recorded(s) && s.saved.promised <= s.view->epoch &&
+         EngineFree(s) && c.now >= s.engine_retry;
 }
 
 void ActPromiseToSelf(Context& c) {
@@ -232,12 +191,12 @@ void ActDemote(Context& c) {
   }
   const int64_t turn = std::min(std::max(own.turn, source.site.turn) + (writable ? 0 : 1), kMaxTurn);
   c.facts = absl::StrCat("turn ", turn);
-  Intend(c, {.id = own.id,
-             .following = true,
-             .turn = turn,
-             .successor = writable ? "" : source.site.id,
-             .end = own.following ? s.admin->findings->own_end : 0,
-             .superseded = writable});
+  IntendSite(c, {.id = own.id,
+                 .following = true,
+                 .turn = turn,
+                 .successor = writable ? "" : source.site.id,
+                 .end = s.admin->findings->own_end,
+                 .superseded = writable});
   if (own.following) return;
   SetPhase(c, Phase::kHandover);
   StartEngine(c, EngineOp::kCheckpoint, s.view->epoch);
@@ -272,8 +231,8 @@ static Name Unaware(const State& s) {
 
 bool DemotionKnown(const Context& c) {
   const Site& site = c.s.view->site;
-  return site.following && site.end != 0 && !site.confirmed && !c.s.next_site && MayWrite(c) &&
-         Unaware(c.s).empty();
+  return site.following && site.end != 0 && !site.confirmed && !site.superseded && !c.s.next_site &&
+         MayWrite(c) && Unaware(c.s).empty();
 }
 
 void ActConfirmDemotion(Context& c) {
@@ -288,7 +247,7 @@ std::string DemotionWaitsFor(const State& s) {
   const Site& site = s.view->site;
   if (!site.following || !s.standby_leader || s.next_site) return "see `mainstay status`";
   if (s.admin->force) return s.db.source.streaming ? "" : "the cluster does not stream from the source yet";
-  if (site.end == 0) return "";
+  if (site.end == 0 || site.superseded) return "";
   if (!site.confirmed || s.standby_leader->shown != ShownSite(s)) {
     const Name unaware = Unaware(s);
     if (unaware.empty()) return "see `mainstay status`";
@@ -304,7 +263,9 @@ bool DemoteDone(const Context& c) { return Demoting(c.s) && DemotionWaitsFor(c.s
 
 void ActDemoteDone(Context& c) {
   const Site& site = c.s.view->site;
-  const bool waits = site.end != 0 && c.s.admin->findings->source.state == SourceState::kClosed;
+  const SourceReport& source = c.s.admin->findings->source;
+  const bool handed_over = source.mainstay ? !site.successor.empty() : site.end != 0 && !site.superseded;
+  const bool waits = handed_over && source.state == SourceState::kClosed;
   FinishAdminRequest(c, AdminStatus::kDone,
                      !waits ? "this cluster follows the source"
                      : site.successor.empty()
@@ -312,15 +273,7 @@ void ActDemoteDone(Context& c) {
                          : "this cluster is closed: run `mainstay promote` at the source now");
 }
 
-// ---- the standby leader's daily work ----
-
-bool WritableFollower(const Context& c) {
-  const State& s = c.s;
-  return s.lead && s.view->site.following && s.db.writable && s.db.state == DbState::kRunning &&
-         EngineFree(s);
-}
-
-void ActWritableFollower(Context& c) { GiveUp(c, "the database was promoted behind Mainstay's back"); }
+// ---- the other site was promoted without a handover ----
 
 bool Superseded(const Context& c) {
   const State& s = c.s;
@@ -334,62 +287,18 @@ bool Superseded(const Context& c) {
 void ActSuperseded(Context& c) {
   State& s = c.s;
   c.facts = absl::StrCat("its turn is ", s.db.source.site.turn, ", ours ", s.view->site.turn);
-  Intend(c, {.id = s.view->site.id, .following = true, .turn = s.db.source.site.turn, .superseded = true});
+  // X3: a member with less could follow the source as it is, and the others would then rewind to follow it.
+  const uint64_t end = std::max(s.db.offset, s.frozen ? s.frozen_at.offset : 0);
+  IntendSite(c, {.id = s.view->site.id,
+                 .following = true,
+                 .turn = s.db.source.site.turn,
+                 .end = end,
+                 .superseded = true});
   if (s.restore) EndRestore(c, "the source has been promoted");
   if (s.phase != Phase::kPrimary) return;
   SetPhase(c, Phase::kHandover);
   s.handover->step = Handover::Step::kStop;
   StartEngine(c, EngineOp::kStop, s.view->epoch);
 }
-
-bool TurnPassed(const Context& c) {
-  const State& s = c.s;
-  const Site& own = s.view->site;
-  const SourceReport& source = s.db.source;
-  if (!own.following || source.state != SourceState::kWritable || s.next_site || !MayWrite(c)) return false;
-  return source.site.turn > own.turn || (source.site.turn == own.turn && !own.successor.empty());
-}
-
-void ActNoteTurn(Context& c) {
-  Record r = NextRecord(c);
-  r.site.turn = c.s.db.source.site.turn;
-  r.site.successor.clear();
-  c.facts = absl::StrCat("turn ", r.site.turn);
-  Write(c, std::move(r), Purpose::kRenew);
-}
-
-bool RejoinDue(const Context& c) { return StandbyLeaderIdle(c.s) && c.s.standby_leader->rejoins; }
-
-void ActRejoinSource(Context& c) {
-  c.s.standby_leader->rejoins = false;
-  if (Demoting(c.s) && c.s.admin->force)
-    FinishAdminRequest(c, AdminStatus::kAccepted,
-                       "discarding what the source lacks; `mainstay status` shows the progress");
-  StartFollowing(c, /*discard=*/true);
-}
-
-bool ShowDue(const Context& c) {
-  const State& s = c.s;
-  return s.standby_leader && s.view->site.following && !s.next_site && !s.standby_leader->rejoins &&
-         EngineFree(s) && c.now >= s.engine_retry && s.db.state == DbState::kRunning && !ShownAsRecorded(s);
-}
-
-void ActLeadStandbys(Context& c) {
-  EngineRequest op;
-  op.op = EngineOp::kLeadStandbys;
-  op.epoch = c.s.view->epoch;
-  op.peers = SyncPeers(c.s);
-  StartEngine(c, std::move(op));
-}
-
-bool SourceRetryDue(const Context& c) {
-  const State& s = c.s;
-  return c.set().has_source && StandbyLeaderIdle(s) && !s.db.source.streaming && ShownAsRecorded(s) &&
-         c.now >= s.standby_leader->next_attempt;
-}
-
-bool SourceToFollow(const Context& c) { return SourceRetryDue(c) && c.s.standby_leader->attempts == 0; }
-
-void ActFollowSource(Context& c) { StartFollowing(c, /*discard=*/false); }
 
 }  // namespace mainstay::election

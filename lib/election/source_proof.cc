@@ -47,7 +47,8 @@ std::string RefuseWithoutProof(const State& s, const SourceFindings& f) {
   const SourceReport& source = f.source;
   switch (source.state) {
     case SourceState::kUnreachable:
-      if (s.admin->source_stopped || (f.ends_clean && s.view->site.turn == 0))
+      // A stream from there proves nothing by itself: it may be that of a demotion which is not confirmed (X1).
+      if (s.admin->source_stopped || (f.ends_clean && s.view->site.turn == 0 && !f.follows_us))
         return RefuseWithoutStop(f, s.admin->source_stopped);
       return "the source does not answer (" + source.problem + ")";
     case SourceState::kClosed:

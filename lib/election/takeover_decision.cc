@@ -341,7 +341,9 @@ bool LacksHandedOverLog(const State& s) {
   const Site& site = s.view != nullptr ? s.view->site : s.memory.site;
   const bool opened_since = !site.following && s.frozen_at.lineage >= site.since;
   const bool forced = s.forced_loss && s.attempt.started < s.forced_until;
-  return s.frozen_at.offset < site.end && !opened_since && !forced && !InjectedBug(Bug::kAnyEnd);
+  // A holder whose rewind was interrupted has no position. It was allowed to discard, and clones the source.
+  const bool clones = site.following && s.frozen_at.offset == 0;
+  return s.frozen_at.offset < site.end && !opened_since && !clones && !forced && !InjectedBug(Bug::kAnyEnd);
 }
 
 TakeoverDecision DecideNow(const State& s, MonoTime now) {

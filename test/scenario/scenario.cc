@@ -130,6 +130,8 @@ bool ParseFault(const std::vector<std::string>& w, Scenario* s, std::string* pro
     if (w[i] == "of" || w[i] == "the" || w[i] == "that" || w[i] == "a") continue;
     if (w[i] == "for" && i + 1 < w.size() && Time(w[i + 1], &dur))
       i++;
+    else if (w[i] == "second-site")
+      f.site = 1;
     else if (w[i] == "after" && i + 1 < w.size() && Time(w[i + 1], &delay))
       i++;
     else if (w[i] == "when" && i + 1 < w.size() && When(w[i + 1], &f.trigger))
@@ -178,6 +180,8 @@ bool ParseCluster(const std::vector<std::string>& w, Scenario* s, std::string* p
       p.failsafe = 0;
     else if (w[i] == "two-acknowledge")
       p.sync_count = 2;
+    else if (w[i] == "two-sites")  // the second follows the first; its members have capitals in the trace
+      p.source = sim::kMainstaySource;
     else if (w[i] == "one-later")
       p.initial = p.members - 1;
     else if (w[i].size() == 1 && std::isdigit(static_cast<unsigned char>(w[i][0])) != 0)

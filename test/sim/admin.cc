@@ -46,13 +46,6 @@ void World::BeginAdmin(const Fault& f, int m) {
     case K::restore_data:
       a.kind = AdminKind::kRestore, m = Primary();
       break;
-    case K::promote:
-    case K::promote_force:
-    case K::promote_stopped:
-      return Move(AdminKind::kPromote, f.kind == K::promote_force, f.kind == K::promote_stopped);
-    case K::demote:
-    case K::demote_force:
-      return Move(AdminKind::kDemote, f.kind == K::demote_force);
     case K::fence:
       a.kind = AdminKind::kFence, a.target = nodes_[m].name;
       fenced_ |= 1u << m;

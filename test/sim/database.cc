@@ -59,6 +59,7 @@ void World::StartDb(int m) {
   Database& d = nodes_[m].db;
   d.running = true;
   d.writable = d.dead = d.leads = false;
+  d.in_recovery = true;
   d.link = {};
   d.opening = 0;
   d.gen++;
@@ -140,7 +141,7 @@ void World::OpenDb(int m, Epoch epoch, const SyncConfig& cfg) {
   Database& d = nodes_[m].db;
   CheckPassedOver(m, epoch);
   d.writable = true;
-  d.unopened = d.rolled_back = d.lost_end = d.leads = false;
+  d.unopened = d.rolled_back = d.lost_end = d.leads = d.in_recovery = false;
   d.told = 0;
   Replay(m);
   d.epoch = d.term = epoch;

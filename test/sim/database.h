@@ -107,8 +107,9 @@ struct Database {
   int64_t rx_at = -kForever;  // last traffic
   uint32_t conn_try = 0;
   Link link;
-  bool leads = false;    // it is a standby that others may follow under `epoch`
-  election::Site shown;  // to the other site; a setting, so it survives restarts
+  bool in_recovery = false;  // it last ran as a standby
+  bool leads = false;        // it is a standby that others may follow under `epoch`
+  election::Site shown;      // to the other site; a setting, so it survives restarts
   // primary side, for each standby
   struct Sender {
     bool up = false, streaming = false, reread = true;

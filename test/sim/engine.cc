@@ -268,9 +268,10 @@ void World::DoReopen(int m) {
     if (d.running) return EngineFail(m, "it runs already");
     if (!logs_.Contains(d.log, d.consistent)) return EngineFail(m, "the data are not consistent");
     d.conn_to = -1;
+    const bool promotes = other_ != nullptr && d.in_recovery;  // the branch may be the other site's
     StartDb(m);
     e.stage = 3;
-    BeginOpening(m, e.op.epoch, MakeConfig(e.op), false);
+    BeginOpening(m, e.op.epoch, MakeConfig(e.op), promotes);
     return AwaitOpening(m);
   }
   if (d.running && (d.paused || d.unsettled)) return EngineNext(m, 10 * kMs);

@@ -174,12 +174,14 @@ void World::Begin(const Fault& f, int m, int n) {
     case K::shutdown:
     case K::tags:
     case K::restore_data:
+      return BeginAdmin(f, m);
     case K::promote:
     case K::promote_force:
     case K::promote_stopped:
+      return Move(election::AdminKind::kPromote, f.kind == K::promote_force, f.kind == K::promote_stopped);
     case K::demote:
     case K::demote_force:
-      return BeginAdmin(f, m);
+      return Move(election::AdminKind::kDemote, f.kind == K::demote_force);
     default:
       return BeginMember(f, m, f.dur_ms * kMs);
   }

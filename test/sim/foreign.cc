@@ -51,20 +51,22 @@ void World::BeginForeign(const Fault& f) {
   }
 }
 
-// A stopped source starts again, whatever people have vouched for. A replica is rewound if need be.
+// A stopped source starts again, whatever people have vouched for. A replica is pointed at the other site's holder,
+// and opens again if that site has closed for it, or will not open.
 void World::PutForeignRight() {
   Database& d = nodes_[0].db;
   if (d.writable) return;
   if (!d.running) return OpenForeign({}, false);
   const int p = other_->Primary();
-  const Database& from = other_->nodes_[p].db;
-  if (from.writable && !d.Linked()) {
-    d.log = from.log;
-  } else if (other_->Following() && sites_->writer != site_ && from.leads && d.log.end == from.log.end &&
-             other_->record_->site.confirmed && other_->nodes_[p].state.admin == std::nullopt &&
-             !live_phase_) {
-    OpenForeign(d.log, true);  // `demote` has said: promote the source now
-  }
+  const Node& holder = other_->nodes_[p];
+  if (d.link.to != p) d.link = {};
+  if (holder.db.writable && !d.Linked()) d.log = holder.db.log;  // rewound or cloned
+  const bool closed =
+      other_->Following() && holder.db.leads && !holder.state.admin && !holder.state.next_site;
+  const bool handed_over = closed && other_->record_->site.confirmed && logs_.Contains(d.log, holder.db.log);
+  const bool given_up = sites_->writer == site_ && live_phase_ && now_ > live_since_ + 30 * kSec &&
+                        (closed || !holder.db.exists);
+  if (sites_->writer == site_ ? given_up : handed_over) OpenForeign(d.log, true);
 }
 
 }  // namespace mainstay::sim

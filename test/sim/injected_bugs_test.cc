@@ -65,6 +65,9 @@ const Case kCases[] = {
     {Bug::kCopyInMemory, "copy3"},
     {Bug::kCopyInMemory, "resync3", false, 1000},  // shows in about one run of 900
     {Bug::kFullIsSaved, "full3"},
+    {Bug::kEarlyToken, "moves"},
+    {Bug::kTokenTwice, "moves"},
+    {Bug::kAnyEnd, "lagging"},
 };
 
 TEST(InjectedBugs, EachIsFound) {

@@ -10,6 +10,7 @@ namespace mainstay::sim {
 namespace {
 
 using K = FaultKind;
+using M = Moment;
 
 struct Weight {
   K kind;
@@ -176,16 +177,19 @@ void AddStorage(std::vector<Profile>& p) {
 void AddSites(std::vector<Profile>& p) {
   const std::vector<Weight> moves = {{K::promote, 30}, {K::demote, 40}, {K::promote, 30, Moment::token_shown}, {K::demote, 8, Moment::token_shown}, {K::cut_link, 10}, {K::link_slow, 8}};
   const std::vector<Weight> flags = {{K::promote_force, 25}, {K::demote_force, 15}, {K::promote_stopped, 5}, {.kind = K::cut_link, .weight = 20, .lo_ms = 3000, .hi_ms = 20000, .r = 2}};
-  const std::vector<Moment> moments = {Moment::promote_begun, Moment::demote_begun, Moment::site_sent, Moment::site_recorded, Moment::site_recorded, Moment::token_shown,
-      Moment::rejoining, Moment::stopping, Moment::promoting, Moment::opened, Moment::acquired};
+  const std::vector<M> moments = {M::promote_begun, M::demote_begun, M::site_sent, M::site_recorded, M::site_recorded, M::token_shown, M::rejoining, M::stopping, M::promoting, M::opened, M::acquired};
   const auto add = [&](const char* name, int source, int per_minute, int first_ms, const std::vector<Weight>& weights) {
-    p.push_back({.name = name, .members_lo = 2, .members_hi = 4, .seconds_hi = 150, .per_minute = per_minute, .aimed_pm = 400, .fast_pm = 800, .first_ms = first_ms, .storage_pm = 300,
-                 .source = source, .weights = weights, .moments = moments});
+    p.push_back({.name = name, .members_lo = 1, .members_hi = 4, .seconds_hi = 150, .per_minute = per_minute, .aimed_pm = 400, .fast_pm = 800, .first_ms = first_ms, .storage_pm = 300, .source = source, .weights = weights, .moments = moments});
   };
   add("sites", kMainstaySource, 30, 2000, Plus(Plus(Everything(), moves), {{K::shim_pause, 3}, {K::machine_pause, 3}, {K::restore_data, 2}}));
   add("moves", kMainstaySource, 40, 15000, Plus(moves, {{K::node_death, 8}, {K::crash_mid_step, 8}, {K::pause_mid_step, 5}, {K::db_crash, 5}, {K::wal_slow, 10}, {K::switchover, 5}, {K::isolate, 5}}));
   add("records", kMainstaySource, 40, 15000, Plus(moves, {{K::delete_lock, 12}, {K::edit_lock, 4}, {K::restore_lock, 8}, {K::store_zombie, 10}, {K::store_mute, 8}, {K::node_death, 8}, {K::agent_crash, 6}, {K::isolate, 5}}));
   add("flags", kMainstaySource, 30, 15000, Plus(Plus(Everything(), moves), flags));
+  add("split", kMainstaySource, 40, 15000, {{.kind = K::cut_link, .weight = 15, .lo_ms = 2000, .hi_ms = 8000, .r = 2}, {K::promote_force, 30}, {K::demote_force, 5}, {K::wal_slow, 15}, {K::cut_pair, 15},
+      {K::node_death, 15, Moment::site_recorded}, {K::node_death, 10, Moment::rejoining}, {K::db_crash, 5}});
+  // The holder dies right after a promotion is recorded, and its replicas lag.
+  add("lagging", kMainstaySource, 60, 15000, Plus(moves, {{K::node_death, 20, Moment::promote_begun}, {K::agent_crash, 8, Moment::promoting}, {K::isolate, 20, M::none, kOtherTarget, 3000, 12000, 10 << 16}}));
+  p.back().durability = 1;
   add("foreign", kForeignSource, 20, 2000, Plus(Plus(Everything(), moves), {{K::promote_stopped, 15}, {K::promote_force, 5}, {K::demote_force, 10},
       {K::source_stop, 20}, {K::source_crash, 10}, {K::source_fork, 20}, {K::source_follows, 15}}));
 }
@@ -193,10 +197,7 @@ void AddSites(std::vector<Profile>& p) {
 
 std::vector<Profile> Make() {
   std::vector<Profile> all;
-  AddGeneral(all);
-  AddAimed(all);
-  AddStorage(all);
-  AddSites(all);
+  for (const auto add : {AddGeneral, AddAimed, AddStorage, AddSites}) add(all);
   return all;
 }
 

@@ -41,6 +41,22 @@ TEST(Simulation, TwoMillionSteps) {
   EXPECT_GT(totals.restored, 20U);
 }
 
+TEST(Simulation, TwoSites) {
+  const char* const kProfiles[] = {"sites", "moves", "records", "flags", "split", "lagging", "foreign"};
+  Totals totals;
+  for (uint64_t seed = 1; totals.steps < 700000; seed++) {
+    const Plan plan = MakePlan(seed, kProfiles[seed % std::size(kProfiles)]);
+    const Outcome o = RunPlan(plan);
+    totals.Add(o);
+    ASSERT_EQ(o.violation.invariant, "") << Describe(plan, o);
+  }
+  EXPECT_GT(totals.proven, 30U);
+  EXPECT_GT(totals.flagged, 10U);
+  EXPECT_GT(totals.given_back, 10U);
+  EXPECT_GT(totals.superseded, 5U);
+  EXPECT_GT(totals.rejoined, 5U);
+}
+
 TEST(Simulation, SameSeedSameTrace) {
   uint64_t last = 0;
   for (uint64_t seed = 1; seed <= 20; seed++) {
@@ -107,8 +123,8 @@ TEST(Simulation, RealStorageOnceWentWrong) {
 }
 
 TEST(Simulation, ReplayFileIsTheRun) {
-  for (uint64_t seed = 30; seed < 36; seed++) {
-    const Plan plan = MakePlan(seed, "swarm");
+  for (uint64_t seed = 30; seed < 37; seed++) {
+    const Plan plan = MakePlan(seed, seed < 36 ? "swarm" : "sites");
     Plan copy;
     std::string problem;
     ASSERT_TRUE(PlanFromText(PlanToText(plan), &copy, &problem)) << problem;

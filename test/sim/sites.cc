@@ -37,7 +37,7 @@ void World::NoteDecision(int m, std::string_view row) {
     if (flag) sites_->flagged = sites_->ever_flagged = true;
     Reached(Moment::promote_begun, m);
   } else if (row == "demote.start") {
-    if (admin && admin->force) kept_ = acked_ = {};
+    if (admin && admin->force) loss_accepted_ = true;
     stats_.given_back += Following() && nodes_[m].state.next_site ? 1 : 0;
     Reached(Moment::demote_begun, m);
   } else if (row == "source.term") {
@@ -52,8 +52,10 @@ void World::NoteDecision(int m, std::string_view row) {
 // The store has accepted a record of member m.
 void World::NoteSite(int m, const Record* before) {
   std::string why;
-  if (sites_->flagged && now_ > std::max(forced_until_, other_->forced_until_) && GoodSites(&why))
+  if (sites_->flagged && now_ > std::max(forced_until_, other_->forced_until_) && GoodSites(&why)) {
     sites_->flagged = false;
+    sites_->writer = Following() ? other_->site_ : site_;
+  }
   const election::Site& site = record_->site;
   if (before == nullptr || before->site.since == site.since) return;
   uint32_t members = 0;
@@ -96,6 +98,7 @@ void World::CheckSiteOpens(int m) {
   last_opened_ = m;
   acked_ = log;
   kept_ = {};
+  loss_accepted_ = false;
 }
 
 void World::CheckSiteAckers() {
@@ -111,7 +114,7 @@ void World::CheckSiteAckers() {
 // Member m is about to keep no more of its log than `upstream` has.
 void World::CheckDiscard(int m, Log upstream) {
   const Log kept = sites_->ToLastWrite(kept_);
-  if (!logs_.Contains(nodes_[m].db.log, kept) || logs_.Contains(upstream, kept)) return;
+  if (loss_accepted_ || !logs_.Contains(nodes_[m].db.log, kept) || logs_.Contains(upstream, kept)) return;
   const auto it = sites_->written_at.find(kept.branch);
   if (it == sites_->written_at.end() || it->second != site_) return;
   for (const Node& n : other_->nodes_)
@@ -148,7 +151,7 @@ bool World::GoodFollower(std::string* why) const {
 }
 
 bool World::GoodSites(std::string* why) const {
-  const World& writer = sites_->writer == site_ ? *this : *other_;
+  const World& writer = other_->CanAck(other_->Primary()) || Following() ? *other_ : *this;
   const bool writes = writer.Foreign() ? (*why = "the source is closed", writer.CanAck(0)) : writer.Good(why);
   return writes && writer.other_->GoodFollower(why);
 }
@@ -161,7 +164,8 @@ void World::Move(AdminKind kind, bool accept_loss, bool source_stopped) {
   Admin(record_ == nullptr ? 0 : Index(record_->holder_name), std::move(a));
 }
 
-// People do what `status` and the refusals tell them. They open without proof only where a flag was used before.
+// People do what `status` and the refusals tell them. As a rule they open without proof only where a flag was
+// used before.
 void World::PutSitesRight() {
   const int64_t seconds = (now_ - live_since_) / kSec;
   if (seconds % 10 != 3 + 5 * site_ || record_ == nullptr) return;
@@ -173,7 +177,11 @@ void World::PutSitesRight() {
   } else if (source_writes) {
     if (holder.diverged && !holder.db.Linked() && seconds > 20) Move(AdminKind::kDemote, true);
   } else if (other_->Following() || other_->Foreign()) {
-    Move(AdminKind::kPromote, late && sites_->ever_flagged);
+    // A closed source is not cloned, so one that has recycled the log which its successor lacks must open again.
+    const Database& successor = other_->nodes_[other_->Primary()].db;
+    const bool recycled =
+        successor.log.end < holder.db.log.end && !HasLogFrom(holder.index, successor.log.end);
+    Move(AdminKind::kPromote, late && (sites_->ever_flagged || recycled));
   }
 }
 

@@ -124,6 +124,7 @@ void World::DoLeadStandbys(int m) {
   }
   if (e.stage == 1) {
     if (!SavePersistentState(m, e.op.memory)) return EngineFail(m, "no space left for what it must remember");
+    if (const int host = d.broken ? SourceHost(m) : -1; host >= 0) Copy(m, other_->nodes_[host].db);
     if (!d.exists || d.broken) return EngineFail(m, "no usable data");
     e.stage = 2;
     if (d.running) return EngineNext(m, eng_.Delay(8 * kMs));
@@ -183,6 +184,8 @@ void World::DoFollowSource(int m) {
         "the data have diverged at " + std::to_string(f.shared) + " of " + std::to_string(f.own_end);
     return EngineFinish(m, std::move(done));
   }
+  if (common.end < e.op.site.end)
+    return EngineFail(m, "the source has lost more since the discard was allowed");
   CheckDiscard(m, from.log);
   KillDb(m, false);
   e.leader = host;
@@ -227,7 +230,8 @@ void World::DoAskSource(int m) {
   EngineRun& e = nodes_[m].engine;
   Database& d = nodes_[m].db;
   if (!d.running || d.paused) return EngineFail(m, "the database does not answer");
-  const int host = SourceHost(m);
+  const int host =
+      eng_.Chance(plan_.engine_fail_pm) ? -1 : SourceHost(m);  // a new connection may fail by itself
   if (e.stage++ == 0) return EngineNext(m, host < 0 ? eng_.Between(1, 1000) * kMs : eng_.Delay(20 * kMs));
   election::EngineDone done;
   election::SourceFindings& f = done.findings;
@@ -240,8 +244,10 @@ void World::DoAskSource(int m) {
       if (!d.Linked() || d.link.to != host) Attach(m, host);
       return EngineNext(m, 100 * kMs);
     }
-    f.follows_us = from.Linked() && from.link.to == m && from.link.gen == d.gen;
   }
+  f.follows_us = std::any_of(other_->nodes_.begin(), other_->nodes_.end(), [&](const Node& n) {
+    return n.db.Linked() && n.db.link.to == m && n.db.link.gen == d.gen;
+  });
   f.own_end = d.log.end;
   f.ends_clean = sites_->Last(d.log) == Sites::kShutdown;
   done.ok = true;

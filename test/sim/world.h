@@ -295,8 +295,9 @@ class World {
   int cut_link_[kMaxNodes] = {}, link_slow_ = 0;  // between these members and the other site
   std::map<Epoch, uint32_t> demoted_with_;        // the members, by Site::since
   int last_opened_ = -1;
-  Log acked_;  // by the database that was opened last
-  Log kept_;   // of that, what the site had when it began to follow (X3)
+  bool loss_accepted_ = false;  // by `demote`, since the last opening
+  Log acked_;                   // by the database that was opened last
+  Log kept_;                    // of that, what the site had when it began to follow (X3)
   // the store
   bool present_ = false, damaged_ = false;
   std::shared_ptr<const Record> record_;

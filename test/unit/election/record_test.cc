@@ -269,7 +269,7 @@ TEST(Record, AnEditNamesPartAndRemedy) {
       {state("\"epoch\":3", "\"epoch\":4"), "state: does not match its checksum"},
       {state("\"voters\":[\"b\"]", "\"voters\":[]"), "state: does not match its checksum"},
       {state(",\"check\"", ",\"chick\""), "state.check: expected a string, got nothing"},
-      {state("\"v\":1", "\"v\":2"), "state.v: 2 was written by a newer version"},
+      {state("\"v\":1", "\"v\":3"), "state.v: 3 was written by a newer version"},
       {{"", d.renewal, d.state}, "leader: not JSON"},
       {{d.leader, d.renewal, ""}, "state: not JSON"},
       {{"[]", d.renewal, d.state}, "leader: expected an object"},

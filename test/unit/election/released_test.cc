@@ -73,6 +73,32 @@ TEST(ReleasedFormats, TheRecord) {
   ExpectReleasedText(record, of_09a8e5b7);
 }
 
+// The released decoders refuse every "v" but 1. They would drop the site and open a cluster that follows.
+TEST(ReleasedFormats, OnlyAClusterThatFollowsHasFormat2) {
+  Record record;
+  record.cluster = "pg";
+  record.holder_name = "a";
+  record.holder = "a_u1_n1";
+  record.epoch = 3;
+  record.lease = std::chrono::seconds(10);
+  record.members = {{"a", "a_u1_n1", "d1", "a:7000", "a:5432", 100, false}};
+  PersistentState state;
+  const Site promoted = {.id = "0123456789abcdef", .since = 3, .turn = 1, .end = 900};
+  const Site demoted = {"0123456789abcdef", 3, true, 2, "fedcba9876543210", 1900, true, true};
+  for (const Site& site : {Site{}, promoted, demoted}) {
+    record.site = state.site = site;
+    const Document document = Encode(record, 1'790'000'000'000, 1'790'000'000'000);
+    const std::string saved = EncodePersistentState(state);
+    for (const std::string& text : {document.state, saved}) {
+      EXPECT_EQ(text.substr(0, 7), site.following ? R"({"v":2,)" : R"({"v":1,)");
+      EXPECT_EQ(text.find("site") == std::string::npos, site == Site{}) << text;
+    }
+    std::string problem;
+    EXPECT_EQ(Decode(document).record, record) << Decode(document).problem;
+    EXPECT_EQ(DecodePersistentState(saved, &problem), state) << problem;
+  }
+}
+
 TEST(ReleasedFormats, ThePersistentState) {
   PersistentState state;
   state.max_epoch = 9;

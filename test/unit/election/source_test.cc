@@ -1,0 +1,296 @@
+// A cluster beside an outside source: what `mainstay promote` and `mainstay demote` refuse, and what the record
+// says after them. test/sim has whole moves between two sites.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "test/unit/election/core_testing.h"
+
+namespace mainstay::election {
+namespace {
+
+using ::testing::AllOf;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class Source : public ::testing::Test {
+ protected:
+  // The standby leader of site "here", which has all log of a source that has handed over to it.
+  Source() {
+    auto set = std::make_shared<Settings>(*s_.set);
+    set->has_source = true;
+    s_.set = set;
+    asked_.id = "r1";
+    asked_.kind = AdminKind::kPromote;
+    asked_.dry_run = true;
+    SetSite({.id = "here", .since = 4, .following = true});
+    found_.source.state = SourceState::kClosed;
+    found_.source.mainstay = true;
+    found_.source.site = {
+        .id = "there", .since = 9, .following = true, .turn = 1, .successor = "here", .end = 500};
+    found_.source.offset = found_.own_end = s_.db.offset = 500;
+    found_.complete = found_.ends_clean = found_.follows_us = true;
+  }
+
+  void SetSite(const Site& site) {
+    Record r = *s_.view;
+    r.site = s_.memory.site = s_.saved.site = site;
+    s_.view = std::make_shared<const Record>(r);
+    s_.db.writable = !site.following;
+    s_.standby_leader.reset();
+    if (site.following) s_.standby_leader.emplace();
+  }
+
+  // The primary of site "here" is asked to hand over to a source that follows it.
+  void Demote() {
+    asked_.kind = AdminKind::kDemote;
+    SetSite({});
+    found_.source.site = {.id = "there", .since = 9, .following = true};
+  }
+
+  void Foreign() {
+    found_.source.mainstay = false;
+    found_.source.site = {};
+  }
+
+  void AddMember(const Name& name) {
+    Record r = *s_.view;
+    r.members.push_back({name, "", "", "", "", 100, false});
+    s_.view = std::make_shared<const Record>(r);
+  }
+
+  // The operation under way ends.
+  static Result Finish(State s, EngineOp op, EngineDone done) {
+    EXPECT_NE(s.engine.id, 0U);
+    EXPECT_EQ(s.engine.op, op);
+    done.id = s.engine.id;
+    done.op = op;
+    return Step(std::move(s), done, kNow);
+  }
+
+  static EngineDone Ok() {
+    EngineDone done;
+    done.ok = true;
+    return done;
+  }
+
+  static Result Stored(State s) {
+    StoreDone done;
+    done.id = s.store.id;
+    done.op = s.store.op;
+    done.outcome = StoreOutcome::kOk;
+    done.version = s.version + "1";
+    return Step(std::move(s), done, kNow);
+  }
+
+  Result Ask() const {
+    EngineDone done = Ok();
+    done.findings = found_;
+    return Finish(Step(s_, asked_, kNow).state, EngineOp::kAskSource, done);
+  }
+
+  // "": the dry run passes.
+  std::string Refusal() const {
+    const Result r = Ask();
+    const AnswerAdmin* answer = Answered(r);
+    if (answer == nullptr) return "no answer";
+    return answer->status == AdminStatus::kDone ? "" : answer->message;
+  }
+
+  // The standby leader finds that only the first `shared` of its 500 bytes are the source's.
+  Result Diverge(uint64_t shared) {
+    s_.engine.id = 77;
+    s_.engine.op = EngineOp::kFollowSource;
+    EngineDone done;
+    done.findings = {.source = {}, .own_end = 500, .obstacle = "", .diverged = true, .shared = shared};
+    return Finish(s_, EngineOp::kFollowSource, done);
+  }
+
+  State s_ = MakePrimary(kAsync, std::nullopt);
+  AdminAsked asked_;
+  SourceFindings found_;
+};
+
+TEST_F(Source, NoFlagPromotesBesideAWritableSourceOrAnObstacle) {
+  asked_.force = true;
+  EXPECT_EQ(Refusal(), "");
+  found_.obstacle = "a setting is too low";
+  EXPECT_EQ(Refusal(), "a setting is too low");
+  found_.source.state = SourceState::kWritable;
+  EXPECT_EQ(Refusal(), "the source accepts writes; run `mainstay demote` there first");
+  Foreign();
+  EXPECT_THAT(Refusal(), HasSubstr("the source accepts writes; stop it cleanly"));
+}
+
+TEST_F(Source, ATokenMustBeNewAndForThisSite) {
+  EXPECT_EQ(Refusal(), "");
+  found_.source.site.successor = "elsewhere";
+  EXPECT_THAT(Refusal(), AllOf(HasSubstr("to another site"), HasSubstr("--accept-loss")));
+  found_.source.site.successor = "";
+  EXPECT_THAT(Refusal(), HasSubstr("has not handed over"));
+  found_.source.site.successor = "here";
+  SetSite({.id = "here", .since = 4, .following = true, .turn = 1});
+  EXPECT_THAT(Refusal(), HasSubstr("has not handed over"));
+  found_.source.site = {};
+  EXPECT_THAT(Refusal(), HasSubstr("only replicas of the source answer"));
+  asked_.force = true;
+  EXPECT_EQ(Refusal(), "");
+}
+
+TEST_F(Source, ATokenNeedsTheWholeLog) {
+  found_.complete = false;
+  EXPECT_THAT(Refusal(), HasSubstr("log is not the same"));
+  found_.complete = true;
+  found_.source.site.end = 530;  // the member that answers lacks the end itself
+  EXPECT_THAT(Refusal(), HasSubstr("still lacks 30 bytes"));
+}
+
+TEST_F(Source, AForeignSourceMustHaveStoppedCleanlyAndStayClosed) {
+  Foreign();
+  EXPECT_EQ(Refusal(), "");
+  found_.follows_us = false;
+  EXPECT_THAT(Refusal(), HasSubstr("may have been started again"));
+  asked_.source_stopped = true;
+  EXPECT_EQ(Refusal(), "");
+  found_.ends_clean = false;
+  EXPECT_THAT(Refusal(), HasSubstr("does not end with a clean shutdown"));
+  found_.complete = false;
+  found_.source.offset = 507;
+  EXPECT_THAT(Refusal(), HasSubstr("still lacks 7 bytes"));
+}
+
+TEST_F(Source, ASilentSourceProvesNothing) {
+  found_.source = {};
+  found_.source.problem = "timed out";
+  EXPECT_THAT(Refusal(), HasSubstr("does not answer (timed out)")) << "although it streams from here";
+  found_.follows_us = false;
+  EXPECT_THAT(Refusal(), HasSubstr("add --source-stopped"));
+  asked_.source_stopped = true;
+  EXPECT_EQ(Refusal(), "");
+  found_.ends_clean = false;
+  EXPECT_THAT(Refusal(), HasSubstr("does not end with a clean shutdown"));
+  found_.ends_clean = true;
+  found_.source.state = SourceState::kRefusing;
+  EXPECT_THAT(Refusal(), HasSubstr("runs but cannot be asked (timed out)"));
+}
+
+TEST_F(Source, ADemotionNeedsASourceThatCouldTakeOver) {
+  Demote();
+  EXPECT_EQ(Refusal(), "");
+  found_.own_end = found_.source.offset + (uint64_t{65} << 20);
+  EXPECT_THAT(Refusal(), HasSubstr("the source is 65 MB behind"));
+  found_.source.site.following = false;
+  EXPECT_THAT(Refusal(), HasSubstr("does not stream from this cluster"));
+  Foreign();
+  found_.follows_us = false;
+  EXPECT_THAT(Refusal(), HasSubstr("does not stream from this cluster"));
+  found_.source.state = SourceState::kWritable;
+  EXPECT_THAT(Refusal(), HasSubstr("the source accepts writes too"));
+  asked_.force = true;
+  EXPECT_EQ(Refusal(), "");
+  found_.obstacle = "a setting is too low";
+  EXPECT_EQ(Refusal(), "a setting is too low");
+  found_.source.state = SourceState::kUnreachable;
+  EXPECT_THAT(Refusal(), HasSubstr("the source cannot be asked"));
+}
+
+TEST_F(Source, ADemotionNeedsEveryMember) {
+  Demote();
+  AddMember("c");
+  EXPECT_THAT(Refusal(), HasSubstr("mainstay forget c"));
+  s_.peers.emplace_back();
+  s_.peers[0].report.name = "c";
+  s_.peers[0].at = kNow;
+  EXPECT_EQ(Refusal(), "c runs an older agent; upgrade it first");
+  s_.peers[0].report.site_since = 0;
+  EXPECT_EQ(Refusal(), "");
+}
+
+TEST_F(Source, ATokenIsGivenBackOnlyWithTheSameLog) {
+  asked_.kind = AdminKind::kDemote;
+  EXPECT_EQ(Refusal(), "");
+  found_.complete = false;
+  EXPECT_THAT(Refusal(), HasSubstr("log is not the same"));
+}
+
+// A second promise would keep a restarted agent from adopting its primary.
+TEST_F(Source, APromotionPromisesOnlyItsOwnEpoch) {
+  asked_.dry_run = false;
+  const State s = Stored(Finish(Ask().state, EngineOp::kRemember, Ok()).state).state;
+  EXPECT_FALSE(s.view->site.following);
+  EXPECT_EQ(s.view->epoch, 5);
+  EXPECT_EQ(s.memory.promised, 5);
+}
+
+TEST_F(Source, ASupersededSiteRecordsTheEndOfItsLog) {
+  SetSite({});
+  s_.db.source.state = SourceState::kWritable;
+  s_.db.source.site.turn = 1;
+  for (const bool clean : {true, false}) {
+    EngineDone stopped = Ok();
+    stopped.complete = clean;
+    stopped.offset = 520;
+    const Result r = Finish(Step(s_, Tick{}, kNow).state, EngineOp::kStop, stopped);
+    ASSERT_NE(Written(r), nullptr);
+    EXPECT_TRUE(Written(r)->site.superseded);
+    EXPECT_EQ(Written(r)->site.end, clean ? 520U : 500U);
+  }
+}
+
+TEST_F(Source, AForkOfTheSourceTakesNoWriteOfThisSite) {
+  SetSite({.id = "here", .since = 4, .following = true, .turn = 1, .end = 400, .confirmed = true});
+  EXPECT_THAT(Decided(Diverge(399)), Not(HasSubstr("source.term")));
+  const Result r = Diverge(450);
+  ASSERT_THAT(Decided(r), HasSubstr("source.term"));
+  EXPECT_EQ(Written(r)->site.end, 400U) << "nor does the next fork";
+}
+
+TEST_F(Source, ABlankClusterClonesItOrStaysBlank) {
+  State s = Start(s_.set, PersistentState{}, kNow);
+  MonoTime now = kNow;
+  std::optional<Record> lock;
+  int clones = 0;
+  std::vector<Event> events;
+  for (int version = 1; now < kNow + std::chrono::minutes(10); now += std::chrono::milliseconds(200)) {
+    DbReport blank;
+    blank.at = now;
+    blank.state = DbState::kStopped;
+    blank.empty = true;
+    events.emplace_back(blank);
+    for (const Event& event : std::exchange(events, {})) {
+      for (const Action& action : StepInPlace(&s, event, now).actions) {
+        const auto answer = [&](uint64_t id, StoreOp op) {
+          version += op == StoreOp::kRead ? 0 : 1;
+          const StoreOutcome outcome = lock ? StoreOutcome::kOk : StoreOutcome::kNotFound;
+          events.emplace_back(StoreDone{id, op, outcome, std::to_string(version), lock, ""});
+        };
+        if (const auto* read = std::get_if<ReadLock>(&action)) {
+          answer(read->id, StoreOp::kRead);
+        } else if (const auto* create = std::get_if<CreateLock>(&action)) {
+          lock = create->record;
+          answer(create->id, StoreOp::kCreate);
+        } else if (const auto* update = std::get_if<UpdateLock>(&action)) {
+          lock = update->record;
+          answer(update->id, StoreOp::kUpdate);
+        } else if (const auto* op = std::get_if<EngineRequest>(&action)) {
+          EngineDone done;
+          done.id = op->id;
+          done.op = op->op;
+          done.ok = op->op != EngineOp::kBootstrap;  // the source is silent
+          events.emplace_back(done);
+          if (done.ok) continue;
+          ASSERT_TRUE(op->site.following) << "attempt " << clones;
+          clones++;
+        }
+      }
+    }
+  }
+  EXPECT_GT(clones, 3);
+  EXPECT_TRUE(lock && lock->site.following && lock->cluster_id.empty());
+}
+
+}  // namespace
+}  // namespace mainstay::election
