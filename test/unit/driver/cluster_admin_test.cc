@@ -32,6 +32,19 @@ TEST(Cluster, SwitchoverThereAndBack) {
   for (const Name& n : c.names()) EXPECT_TRUE(c.HasAll(n)) << n;
 }
 
+TEST(Cluster, WithoutASourceNothingIsPromotedOrDemoted) {
+  SimCluster c({});
+  c.StartAll();
+  ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
+  for (const auto& [verb, why] : {std::pair(rpc::AdminVerb::kPromote, "never followed"),
+                                  std::pair(rpc::AdminVerb::kDemote, "no source")}) {
+    const rpc::AdminAnswer answer = c.Ask(c.Primary(), verb);
+    EXPECT_EQ(answer.status, AdminStatus::kRefused);
+    EXPECT_NE(answer.message.find(why), std::string::npos) << answer.message;
+  }
+  EXPECT_TRUE(c.world().Write(c.Primary()));
+}
+
 TEST(Cluster, SwitchoverToAStrangerIsRefusedAndSaysWhy) {
   SimCluster c({});
   c.StartAll();
