@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/random.h"
 #include "lib/base/result.h"
 
 namespace mainstay::agent {
@@ -307,16 +308,42 @@ void CoordinatorApi::Events(std::shared_ptr<coordinator::Cursor> cursor, size_t 
          });
 }
 
+void CoordinatorApi::AskDryRun(const ClusterKey& key, PlanStatus seen, const Done<PlanStatus>& done) const {
+  const MonoTime now = parts_.loop->Now();
+  coordinator::Next next = coordinator::PlanRun(seen.plan).Advance(parts_.fleet->Now(key, now), now);
+  if (next.kind != coordinator::Next::Kind::kAsk)
+    return done(absl::FailedPreconditionError(absl::StrCat(seen.leader, " is unreachable; try again")));
+  coordinator::AgentRequest& q = next.question;
+  q.command.id = UuidV7();  // the plan's id stays free for the real request
+  q.command.dry_run = true;
+  const auto conclude = [member = q.member, seen = std::move(seen)](
+                            const absl::StatusOr<rpc::AdminAnswer>& answer) -> absl::StatusOr<PlanStatus> {
+    if (!answer.ok()) return ExplainUnimplemented(answer.status(), member);
+    if (answer->status == election::AdminStatus::kRefused)
+      return absl::FailedPreconditionError(absl::StrCat("refused by ", member, ": ", answer->message));
+    if (answer->status != election::AdminStatus::kDone)
+      return absl::UnknownError(absl::StrCat("failed on ", member, ": ", answer->message));
+    PlanStatus out = seen;
+    out.plan.set_details(answer->message + "\n");
+    return out;
+  };
+  parts_.forward->Call(q.address, q.command, q.expected, coordinator::kAskPatience,
+                       [conclude, done, loop = parts_.loop](const absl::StatusOr<rpc::AdminAnswer>& answer) {
+                         loop->Post([done, result = conclude(answer)] { done(result); });
+                       });
+}
+
 void CoordinatorApi::Change(v1::ClusterRef cluster, coordinator::PlanRequest ask, Done<PlanStatus> done) {
   parts_.loop->Post([this, cluster = std::move(cluster), ask = std::move(ask), done = std::move(done)] {
     const auto key = parts_.fleet->ResolveForChange(cluster);
     if (!key.ok()) return done(key.status());
     if (ask.verb == rpc::AdminVerb::kBackup) return parts_.backups->Change(*key, ask, done);
-    if (ask.verb != rpc::AdminVerb::kPrepareRestore || !ask.meta.dry_run())
-      return parts_.planner->Change(*key, ask, done);
-    parts_.planner->Change(*key, ask, [this, key = *key, done](const absl::StatusOr<PlanStatus>& seen) {
-      seen.ok() && seen->dry_run ? reader_.Describe(key, *seen, done) : done(seen);
-    });
+    parts_.planner->Change(
+        *key, ask, [this, key = *key, verb = ask.verb, done](const absl::StatusOr<PlanStatus>& seen) {
+          if (!seen.ok() || !seen->dry_run) return done(seen);
+          if (verb == rpc::AdminVerb::kPrepareRestore) return reader_.Describe(key, *seen, done);
+          rpc::RowOf(verb).Has(rpc::VerbRow::kDryRun) ? AskDryRun(key, *seen, done) : done(seen);
+        });
   });
 }
 

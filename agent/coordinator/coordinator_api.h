@@ -64,6 +64,10 @@ class CoordinatorApi : public rpc::CoordinatorInterface {
   void AskLogs(const coordinator::ClusterState& now, const std::shared_ptr<rpc::LogCursor>& cursor,
                Done<std::vector<v1::LogLine>> done);
 
+  // Completes the dry run of a verb that the agent judges itself. Its refusal is kFailedPrecondition.
+  void AskDryRun(const coordinator::ClusterKey& key, coordinator::PlanStatus seen,
+                 const Done<coordinator::PlanStatus>& done) const;
+
   // Newest first.
   std::vector<v1::Plan> PlansOf(const coordinator::ClusterKey& key) const;
   // The planner that owns plan `id`.

@@ -14,7 +14,7 @@
 #include "lib/base/random.h"
 #include "lib/base/strings.h"
 #include "lib/coordinator/failover_rank.h"
-#include "lib/engine/description.h"
+#include "lib/coordinator/leader_state.h"
 #include "lib/rpc/admin_client.h"
 
 namespace mainstay::ctl {
@@ -49,7 +49,9 @@ class Run {
     if (!seeds.problem.empty()) return Say(kExitUsage, seeds.problem);
     seeds_ = seeds.addresses;
     tls_ = seeds.tls;
-    cluster_ = Discover(seeds_, false, std::min<Duration>(kPatience, common_.timeout), tls_);
+    const Duration patience = std::min<Duration>(kPatience, common_.timeout);
+    cluster_ = rpc::RowOf(command_.verb).moves_writes ? DiscoverLeader(seeds_, patience, tls_)
+                                                      : Discover(seeds_, false, patience, tls_);
     if (const int code = CheckAnswers(rpc::ToString(command_.verb), cluster_, seeds, common_, program_);
         code != kExitOk)
       return code;
@@ -119,7 +121,7 @@ class Run {
       return Say(kExitUnreachable,
                  absl::StrCat(command_.target, " does not answer; choose another target or start its agent"));
     }
-    const absl::string_view role = engine::Describe(cluster_.best->engine()).leader;
+    const std::string role = coordinator::LeaderWord(*cluster_.best);
     return Say(kExitUnreachable,
                absl::StrCat(cluster_.leader.empty()
                                 ? absl::StrCat("there is no ", role)
@@ -127,12 +129,24 @@ class Run {
                             "; wait for a new one (`mainstay status --watch`), or try `mainstay failover`"));
   }
 
-  int Confirm() const {
+  int Confirm() {
+    std::string question =
+        ConfirmationPrompt(command_, old_leader_, cluster_.best->engine(), cluster_.follows());
+    if (!question.empty() && QuotesDryRun(command_, common_, program_)) {
+      rpc::AdminCommand trial = command_;
+      trial.id = UuidV7();
+      trial.dry_run = true;
+      const absl::StatusOr<v1::AdminReply> reply = Send(trial);
+      if (!reply.ok()) return Explain(reply.status());
+      if (reply->status() != v1::ADMIN_STATUS_DONE) return Declined(*reply);
+      question = QuoteDryRun(reply->message()) + question;
+    }
     const std::string typed = CanLoseData(command_) ? cluster_.best->cluster() : "";
-    if (Confirmed(ConfirmationPrompt(command_, old_leader_, cluster_.best->engine()), typed, common_,
-                  program_))
-      return kExitOk;
-    return Say(kExitRefused, "not confirmed; nothing was done");
+    const MonoTime asked = BootClock().Now();
+    if (!Confirmed(question, typed, common_, program_))
+      return Say(kExitRefused, "not confirmed; nothing was done");
+    end_ = end_ + (BootClock().Now() - asked);  // the user's time to think is not the agent's to answer
+    return kExitOk;
   }
 
   v1::RequestMeta Meta() const {
@@ -150,35 +164,43 @@ class Run {
     command_.id = UuidV7();
     began_ = BootClock().Now();
     const char* verb = rpc::ToString(command_.verb);
-    const OnInterrupt goes_on(absl::StrCat(
-        "\nmainstay ", verb, ": the operation continues; follow it with `mainstay status --watch`\n"));
+    const OnInterrupt goes_on(
+        command_.dry_run
+            ? "\n"
+            : absl::StrCat("\nmainstay ", verb,
+                           ": the operation continues; follow it with `mainstay status --watch`\n"));
     Progress progress(program_, verb);
     progress_ = &progress;
     progress.SetActivity("waiting for the agent's answer");
-    const int code = Ask();
+    const absl::StatusOr<v1::AdminReply> reply = Send(command_);
+    progress.Clear();
+    const int code = reply.ok() ? ReportOutcome(*reply) : Explain(reply.status());
     progress_ = nullptr;
     return code;
   }
 
-  int Ask() {
+  absl::StatusOr<v1::AdminReply> Send(const rpc::AdminCommand& command) const {
     absl::StatusOr<v1::AdminReply> reply = absl::UnavailableError("not asked");
     // Retrying with the same id is safe: the agent runs it once. One retry covers a just-lost connection.
     for (int attempt = 0; attempt < 2; ++attempt) {
       const Duration left = std::max<Duration>(end_ - BootClock().Now(), std::chrono::milliseconds(100));
-      reply = rpc::AdminClient(address_, tls_).Call(command_, Meta(), left);
+      reply = rpc::AdminClient(address_, tls_).Call(command, Meta(), left);
       if (reply.ok() || !absl::IsUnavailable(reply.status())) break;
       std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
-    progress_->Clear();
-    return reply.ok() ? ReportOutcome(*reply) : Explain(reply.status());
+    return reply;
   }
 
   int Explain(const absl::Status& status) const {
     const std::string message = Printable(std::string(status.message()));
     switch (status.code()) {
       case absl::StatusCode::kInvalidArgument:
-      case absl::StatusCode::kUnimplemented:
         return Say(kExitUsage, message);
+      case absl::StatusCode::kUnimplemented:
+        return Say(kExitUsage, absl::StrCat("the agent at ", address_,
+                                            " is older than this command line and cannot do it; nothing was "
+                                            "done. Upgrade the agents to Mainstay ",
+                                            program_.version, " or newer"));
       case absl::StatusCode::kFailedPrecondition:
       case absl::StatusCode::kResourceExhausted:
       case absl::StatusCode::kPermissionDenied:
@@ -211,11 +233,15 @@ class Run {
       case v1::ADMIN_STATUS_ACCEPTED:
         if (!common_.no_wait && rpc::RowOf(command_.verb).target == rpc::VerbRow::kNewPrimary) return Await();
         return Done(message.empty() ? "accepted" : message);
-      case v1::ADMIN_STATUS_REFUSED:
-        return Say(kExitRefused, absl::StrCat("refused by ", Printable(reply.member()), ": ", message));
       default:
-        return Say(kExitFailed, absl::StrCat("failed on ", Printable(reply.member()), ": ", message));
+        return Declined(reply);
     }
+  }
+
+  int Declined(const v1::AdminReply& reply) const {
+    const std::string said = absl::StrCat(Printable(reply.member()), ": ", Printable(reply.message()));
+    return reply.status() == v1::ADMIN_STATUS_REFUSED ? Say(kExitRefused, "refused by " + said)
+                                                      : Say(kExitFailed, "failed on " + said);
   }
 
   int Done(const std::string& text, const v1::AdminReply* reply = nullptr) const {
@@ -225,6 +251,7 @@ class Run {
       std::string json =
           absl::StrCat("{\"verb\":\"", rpc::ToString(command_.verb), "\",\"ok\":true,\"message\":");
       AppendJsonString(&json, text);
+      if (command_.dry_run) absl::StrAppend(&json, ",\"dry_run\":true");
       if (reply != nullptr && command_.verb == AdminVerb::kBroker) AppendLeft(*reply, &json);
       absl::StrAppend(&json,
                       ",\"took_s\":", std::chrono::duration<double>(BootClock().Now() - began_).count(), "}");
@@ -235,29 +262,31 @@ class Run {
     return kExitOk;
   }
 
-  // Waits until the new primary accepts writes, the request is rolled back, or --timeout expires.
+  // Waits until the new leader is open, the request is rolled back, or --timeout expires.
   int Await() {
     int gone = 0;
     std::vector<std::string> addresses = cluster_.Addresses();
-    progress_->SetActivity("waiting until another member accepts writes");
+    progress_->SetActivity(cluster_.follows() ? "waiting until another member is the standby leader"
+                                              : "waiting until another member accepts writes");
     while (BootClock().Now() < end_) {
       const Cluster now = Discover(addresses, false, std::chrono::milliseconds(500), tls_);
       if (now.reachable() && now.epoch > old_epoch_ && now.leader_answers) {
         const v1::Status* leader = now.members.at(now.leader).own;
-        if (leader->database().writable() && (now.leader != old_leader_ || command_.target == old_leader_)) {
-          return Done(absl::StrCat(now.leader, " is primary now, epoch ", now.epoch));
+        if (coordinator::IsOpen(*leader) && (now.leader != old_leader_ || command_.target == old_leader_)) {
+          return Done(
+              absl::StrCat(now.leader, " is ", coordinator::LeaderWord(*leader), " now, epoch ", now.epoch));
         }
       }
-      // If the old primary accepts writes and has no pending request, the request was rolled back. Require
+      // If the old leader is open and has no pending request, the request was rolled back. Require
       // this many times in a row, because the members' views differ briefly.
       const bool over = now.reachable() && now.leader == old_leader_ && now.leader_answers &&
                         now.best->pending_id().empty() &&
-                        now.members.at(now.leader).own->database().writable();
+                        coordinator::IsOpen(*now.members.at(now.leader).own);
       gone = over ? gone + 1 : 0;
       if (gone > 20) {
-        return Say(kExitFailed,
-                   absl::StrCat(old_leader_, " is primary again: it was rolled back; `mainstay why ",
-                                old_leader_, "` shows the reason"));
+        return Say(kExitFailed, absl::StrCat(old_leader_, " is ", coordinator::LeaderWord(*now.best),
+                                             " again: it was rolled back; `mainstay why ", old_leader_,
+                                             "` shows the reason"));
       }
       std::this_thread::sleep_for(kPoll);
     }
@@ -268,7 +297,7 @@ class Run {
   rpc::AdminCommand command_;
   const CommonFlags& common_;
   const Program& program_;
-  const MonoTime end_;
+  MonoTime end_;
   std::vector<std::string> seeds_;
   std::shared_ptr<rpc::TlsFiles> tls_;
   Cluster cluster_;

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "agent/ctl/table.h"
+#include "lib/coordinator/leader_state.h"
 #include "lib/engine/description.h"
 #include "lib/rpc/admin_client.h"
 #include "lib/rpc/api/address.h"
@@ -58,7 +59,7 @@ void RefuseCopies(Cluster* cluster) {
 }
 
 bool LeadsNow(const v1::Status& s) {
-  return s.role() == v1::ROLE_PRIMARY && s.lock().has_remaining() && Seconds(s.lock().remaining()) > 0;
+  return coordinator::IsLeader(s.role()) && s.lock().has_remaining() && Seconds(s.lock().remaining()) > 0;
 }
 
 // Picks the newest status: the highest epoch, then the primary's own,
@@ -176,12 +177,53 @@ void Warn(Cluster* cluster) {
         absl::StrCat("more than one member says that it accepts writes: ", absl::StrJoin(primaries, ", "),
                      "; run it again: members answered at different times"));
   }
-  if (cluster->leader.empty()) {
+  if (cluster->leader.empty() && cluster->follows()) {
+    cluster->warnings.push_back(
+        "no standby leader: nothing is received from the source; run `mainstay why` for the reason");
+  } else if (cluster->leader.empty()) {
     cluster->warnings.push_back(
         has_primary
             ? "no primary: no writes are accepted; run `mainstay why` for the reason"
             : "no maintenance leader: bootstrap, repairs and restarts are on hold; the brokers keep running");
   }
+}
+
+// The other members require TLS and we have no certificate.
+bool IsClosed(const v1::Status& teller, const v1::MemberStatus& m,
+              const std::shared_ptr<rpc::TlsFiles>& tls) {
+  return tls == nullptr && !teller.peer_tls_name().empty() && !absl::StartsWith(m.peer_address(), "unix:");
+}
+
+void Conclude(Cluster* cluster) {
+  RefuseCopies(cluster);
+  ChooseBest(cluster);
+  if (cluster->best == nullptr) return;
+  Merge(cluster);
+  MarkUnasked(cluster);
+  Warn(cluster);
+}
+
+// Adds the answers of the seeds, then of all members that they know.
+void AskAll(const std::vector<std::string>& seeds, bool decisions, Duration patience,
+            const std::shared_ptr<rpc::TlsFiles>& tls, Cluster* cluster) {
+  Ask(seeds, decisions, patience, tls, cluster);
+  std::vector<std::string> more;
+  std::set<std::string> answered;  // by name, because a member may have several addresses
+  for (const Answer& a : cluster->answers) {
+    if (a.status.ok()) answered.insert(a.status->member());
+  }
+  for (const Answer& a : cluster->answers) {
+    if (!a.status.ok()) continue;
+    for (const auto& m : a.status->members()) {
+      if (answered.count(m.name()) > 0) continue;
+      if (IsClosed(*a.status, m, tls)) {
+        cluster->closed = true;  // report that instead of timing out
+      } else {
+        more.push_back(m.peer_address());
+      }
+    }
+  }
+  Ask(more, decisions, patience, tls, cluster);
 }
 
 }  // namespace
@@ -199,6 +241,8 @@ std::string StateText(const Cluster::MemberInfo& known) {
     if (db.verdict() == v1::VERDICT_HUNG) return "hung";
     if (db.verdict() == v1::VERDICT_SATURATED) return "saturated";
     if (known.own->role() == v1::ROLE_REPLICA) return db.streaming_from().empty() ? "waiting" : "streaming";
+    if (known.own->role() == v1::ROLE_STANDBY_LEADER)
+      return known.own->source().streaming() ? "streaming" : "waiting";
   }
   if (db.empty() && db.state() == v1::DB_STATE_STOPPED) return "empty";
   return EnumName(v1::DbState_descriptor(), db.state());
@@ -220,34 +264,28 @@ Cluster Discover(const std::vector<std::string>& seeds, bool decisions, Duration
                  const std::shared_ptr<rpc::TlsFiles>& tls) {
   Cluster cluster;
   cluster.answers.reserve(kMaxAsked);  // keeps pointers into it valid
-  Ask(seeds, decisions, patience, tls, &cluster);
-  std::vector<std::string> more;
-  std::set<std::string> answered;  // by name, because a member may have several addresses
-  for (const Answer& a : cluster.answers) {
-    if (a.status.ok()) answered.insert(a.status->member());
-  }
-  for (const Answer& a : cluster.answers) {
-    if (!a.status.ok()) continue;
-    for (const auto& m : a.status->members()) {
-      if (answered.count(m.name()) > 0) continue;
-      // The other members require TLS and we have no certificate: report that instead of timing out.
-      const bool closed = tls == nullptr && !a.status->peer_tls_name().empty() &&
-                          !absl::StartsWith(m.peer_address(), "unix:");
-      if (closed) {
-        cluster.closed = true;
-      } else {
-        more.push_back(m.peer_address());
-      }
+  AskAll(seeds, decisions, patience, tls, &cluster);
+  Conclude(&cluster);
+  return cluster;
+}
+
+Cluster DiscoverLeader(const std::vector<std::string>& seeds, Duration patience,
+                       const std::shared_ptr<rpc::TlsFiles>& tls) {
+  Cluster cluster;
+  cluster.answers.reserve(kMaxAsked);
+  if (!seeds.empty()) Ask({seeds.front()}, false, patience, tls, &cluster);
+  if (!cluster.answers.empty() && cluster.answers.front().status.ok()) {
+    const v1::Status& first = *cluster.answers.front().status;
+    for (const auto& m : first.members()) {
+      if (m.name() == first.leader() && m.name() != first.member() && !IsClosed(first, m, tls))
+        Ask({m.peer_address()}, false, patience, tls, &cluster);
     }
   }
-  Ask(more, decisions, patience, tls, &cluster);
   RefuseCopies(&cluster);
-  ChooseBest(&cluster);
-  if (cluster.best != nullptr) {
-    Merge(&cluster);
-    MarkUnasked(&cluster);
-    Warn(&cluster);
-  }
+  const auto leads = [](const Answer& a) { return a.status.ok() && LeadsNow(*a.status); };
+  if (std::none_of(cluster.answers.begin(), cluster.answers.end(), leads))
+    AskAll(seeds, false, patience, tls, &cluster);
+  Conclude(&cluster);
   return cluster;
 }
 

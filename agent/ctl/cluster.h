@@ -53,13 +53,16 @@ struct Cluster {
   };
   std::map<std::string, MemberInfo> members;
   const v1::Status* best = nullptr;  // the newest status; null if no agent answered
-  std::string leader;                // the primary (RabbitMQ: the leader); "" if none is known
+  std::string leader;                // the lock's holder; "" if none is known
   bool leader_answers = false;
   int64_t epoch = 0;
   std::vector<std::string> warnings;
   bool closed = false;  // some members require TLS, and we have no certificate
 
   bool reachable() const { return best != nullptr; }
+  bool follows() const {
+    return best != nullptr && best->source().following();
+  }                                            // a source: it has no primary
   std::vector<std::string> Addresses() const;  // of all members that have one
 };
 
@@ -75,6 +78,11 @@ inline constexpr Duration kPatience = std::chrono::seconds(2);
 // Queries the seeds, then all members that they know. `patience` is the timeout of each of the two rounds.
 Cluster Discover(const std::vector<std::string>& seeds, bool decisions, Duration patience,
                  const std::shared_ptr<rpc::TlsFiles>& tls);
+
+// Like Discover, but asks no other members if the first seed, or the leader that it names, holds the lock. So a
+// silent replica costs no time.
+Cluster DiscoverLeader(const std::vector<std::string>& seeds, Duration patience,
+                       const std::shared_ptr<rpc::TlsFiles>& tls);
 
 // Builds the Cluster from a coordinator's reply, and moves the statuses into it.
 Cluster FromCoordinator(v1::GetClusterReply reply);

@@ -2,6 +2,7 @@
 
 #include <ostream>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "agent/ctl/table.h"
@@ -37,6 +38,10 @@ std::string BrokerQuestion(const rpc::AdminCommand& command) {
   }
 }
 
+bool CanAsk(const CommonFlags& common, const Program& program) {
+  return !common.yes && program.in_is_terminal && program.read_line;
+}
+
 }  // namespace
 
 std::string RestoreQuestion(int64_t time_ms) {
@@ -45,7 +50,8 @@ std::string RestoreQuestion(int64_t time_ms) {
 }
 
 std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::string& old_leader,
-                               const std::string& engine) {
+                               const std::string& engine, bool follows) {
+  if (command.dry_run) return "";
   if (!engine::Describe(engine).has_primary && command.verb != AdminVerb::kBroker)
     return BrokerQuestion(command);
   if (command.verb == AdminVerb::kPrepareRestore) return RestoreQuestion(command.time_ms);
@@ -58,7 +64,8 @@ std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::stri
   if (row.Has(rpc::VerbRow::kLostWrites) && command.accept_loss)
     question += " ACKNOWLEDGED WRITES MAY BE LOST.";
   if (command.verb == AdminVerb::kRestart && member == old_leader)
-    question += " It is the primary: connections will be closed.";
+    absl::StrAppend(&question, " It is the ", follows ? "standby leader" : "primary",
+                    ": connections will be closed.");
   return question;
 }
 
@@ -66,9 +73,21 @@ bool CanLoseData(const rpc::AdminCommand& command) {
   return rpc::RowOf(command.verb).deletes_data || command.accept_loss;
 }
 
+bool QuotesDryRun(const rpc::AdminCommand& command, const CommonFlags& common, const Program& program) {
+  return command.verb == AdminVerb::kPromote && command.accept_loss && !command.dry_run &&
+         CanAsk(common, program);
+}
+
+std::string QuoteDryRun(const std::string& answer) {
+  std::string line = Printable(std::string(absl::StripTrailingAsciiWhitespace(answer)));
+  if (line.empty()) return "";
+  line[0] = absl::ascii_toupper(static_cast<unsigned char>(line[0]));
+  return line + ".\n";
+}
+
 bool Confirmed(const std::string& question, const std::string& typed, const CommonFlags& common,
                const Program& program) {
-  if (question.empty() || common.yes || !program.in_is_terminal || !program.read_line) return true;
+  if (question.empty() || !CanAsk(common, program)) return true;
   if (typed.empty()) {
     *program.err << question << " [y/N] " << std::flush;
   } else {

@@ -10,13 +10,18 @@
 
 namespace mainstay::ctl {
 
-// The prompt for `command`; "" if it needs no confirmation.
+// The prompt for `command`; "" if it needs no confirmation. `follows`: the leader is a standby leader.
 std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::string& old_leader,
-                               const std::string& engine);
+                               const std::string& engine, bool follows = false);
 // The question before a restore in place to that time (milliseconds since 1970).
 std::string RestoreQuestion(int64_t time_ms);
 // True if the command can lose data; the user must then type the cluster's name to confirm it.
 bool CanLoseData(const rpc::AdminCommand& command);
+// True if the question for `command` will be asked and must begin with the answer of its dry run, which says
+// how recent the cluster's data are.
+bool QuotesDryRun(const rpc::AdminCommand& command, const CommonFlags& common, const Program& program);
+// That answer as the question's first line.
+std::string QuoteDryRun(const std::string& answer);
 // Prompts on a terminal. Without one, or with --yes, returns true. `typed`: the required answer; "" : y.
 bool Confirmed(const std::string& question, const std::string& typed, const CommonFlags& common,
                const Program& program);

@@ -43,8 +43,11 @@ int ExplainCoordinator(const char* verb, const absl::Status& status, const Commo
   switch (status.code()) {
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kNotFound:
-    case absl::StatusCode::kUnimplemented:
       return say(kExitUsage, message);
+    case absl::StatusCode::kUnimplemented:  // gRPC's own answer to an unknown method has no text
+      return say(kExitUsage, message.empty() ? "the coordinator is older than this command line and cannot "
+                                               "do it; upgrade it, or ask an agent with --address"
+                                             : message);
     case absl::StatusCode::kFailedPrecondition:
     case absl::StatusCode::kAborted:
     case absl::StatusCode::kResourceExhausted:
@@ -106,7 +109,8 @@ int ShowClusters(const CommonFlags& common, const Program& program) {
          s.leader().empty() ? "-" : Printable(s.leader()), absl::StrCat(s.epoch()),
          absl::StrCat(s.members_up(), "/", s.members()),
          s.has_worst_lag_bytes() ? Bytes(s.worst_lag_bytes()) : "-",
-         absl::StrCat(s.paused() ? "PAUSED; " : "", problem)},
+         absl::StrCat(s.paused() ? "PAUSED; " : "",
+                      problem.empty() && s.following() ? "follows " + Printable(s.source()) : problem)},
         ColourOf(s.health()));
   }
   *program.out << table.ToString(UseColour(program));

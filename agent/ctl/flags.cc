@@ -1,6 +1,7 @@
 #include "agent/ctl/flags.h"
 
 #include <utility>
+#include "agent/ctl/source_verbs.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -45,8 +46,15 @@ void AddAdmin(Grammar* app, CommandLine* p, const rpc::VerbRow& row) {
   app->Add("-y,--yes", &p->common.yes, "do not ask for confirmation");
   app->Add("--no-wait", &p->common.no_wait, "return as soon as the request is accepted");
   app->Add("--reason", &p->common.reason, "reason to record in the audit log");
-  if (rpc::CoordinatorMethod(row.verb) != nullptr)
+  if (row.Has(VerbRow::kDryRun)) {
+    app->Add("--dry-run", &p->command.dry_run, "only say whether it would be refused, change nothing");
+  } else if (rpc::CoordinatorMethod(row.verb) != nullptr) {
     app->Add("--dry-run", &p->common.dry_run, "with a coordinator: show the steps, change nothing");
+  }
+  if (row.Has(VerbRow::kSourceStopped))
+    app->Add("--source-stopped", &p->command.source_stopped,
+             "you vouch that the source was stopped cleanly and stays down");
+  if (row.moves_writes) app->FindOption("--timeout")->variable = &p->change.move_timeout;
   if (row.Has(VerbRow::kRolling)) {
     app->Add("--in-place", &p->change.in_place,
              "restart the primary without a switchover (always the case without a coordinator)");
@@ -70,6 +78,7 @@ void AddAdmin(Grammar* app, CommandLine* p, const rpc::VerbRow& row) {
   app->on_chosen = [p, verb = row.verb] {
     p->is_admin = true;
     p->command.verb = verb;
+    if (rpc::RowOf(verb).moves_writes) p->timeout = p->change.move_timeout;
   };
 }
 
@@ -228,14 +237,15 @@ Grammar BuildGrammar(CommandLine* p) {
   AddWatch(status, p);
   status
       ->Add("--check", &p->status.check,
-            "exit code 1 unless a primary answers and accepts writes; --check=all also fails on, and "
-            "lists, risks to the next restart or failover")
+            "exit code 1 unless a primary answers and accepts writes, or a standby leader streams from the "
+            "source; --check=all also fails on, and lists, risks to the next restart or failover")
       .OneOf({"all", "primary"})
       .implied = "primary";
   for (const rpc::VerbRow& row : rpc::VerbTable()) {
     if (row.command != nullptr) AddAdmin(root->AddVerb(row.command, row.help), p, row);
   }
   AddBackupVerbs(root, p);
+  AddSourceVerbs(root, p);
   AddBroker(root, p);
   Grammar* why = root->AddVerb("why", "show the latest decisions and their reasons");
   AddCommon(why, p);

@@ -71,6 +71,7 @@ class Change {
       ask_.members = {command_.target};
     }
     ask_.accept_loss = command_.accept_loss;
+    ask_.source_stopped = command_.source_stopped;
     ask_.restore_ms = command_.time_ms;
     ask_.backup = command_.backup;
     ask_.shift_expiry = command_.shift_expiry;
@@ -79,7 +80,13 @@ class Change {
     preview_ = flags.preview;
     ask_.at_unix_ms = flags.at_unix_ms;
     const std::string typed = CanLoseData(command_) && cluster->reachable() ? cluster->best->cluster() : "";
-    if (!common_.dry_run && !Confirmed(Question(*cluster), typed, common_, program_))
+    std::string question = Question(*cluster);
+    if (!question.empty() && QuotesDryRun(command_, common_, program_)) {
+      const absl::StatusOr<std::string> answer = DryRun();
+      if (!answer.ok()) return Explain(answer.status());
+      question = QuoteDryRun(*answer) + question;
+    }
+    if (!common_.dry_run && !Confirmed(question, typed, common_, program_))
       return Say(kExitRefused, "not confirmed; nothing was done");
     return Run();
   }
@@ -98,11 +105,29 @@ class Change {
   std::string Question(const Cluster& cluster) const {
     const std::string name = cluster.reachable() ? cluster.best->cluster() : common_.cluster;
     if (command_.verb == rpc::AdminVerb::kRestart && command_.target.empty())
-      return absl::StrCat("Restart all databases of ", Printable(name),
-                          ", one after the other, the primary last? Connections will be closed.");
-    const std::string question =
-        ConfirmationPrompt(command_, cluster.leader, cluster.reachable() ? cluster.best->engine() : "");
+      return absl::StrCat("Restart all databases of ", Printable(name), ", one after the other, the ",
+                          cluster.follows() ? "standby leader" : "primary",
+                          " last? Connections will be closed.");
+    const std::string question = ConfirmationPrompt(
+        command_, cluster.leader, cluster.reachable() ? cluster.best->engine() : "", cluster.follows());
     return question.empty() ? "" : absl::StrCat("Cluster ", Printable(name), ": ", question);
+  }
+
+  // What the agent says to a dry run of the request.
+  absl::StatusOr<std::string> DryRun() const {
+    coordinator::PlanRequest trial = ask_;
+    trial.meta.set_id(UuidV7());
+    trial.meta.set_dry_run(true);
+    std::string answer;
+    const absl::Status status = EachCoordinator(
+        common_, program_, kTakeoverPatience, [&](rpc::CoordinatorClient* client, Duration left) {
+          return client->Change(RefOf(common_), trial, left, [&answer](const v1::Progress& p) {
+            if (p.has_plan()) answer = p.plan().details();
+            return true;
+          });
+        });
+    if (!status.ok()) return status;
+    return answer;
   }
 
   // Retrying with the same id is safe: the coordinator creates the plan once and resumes reporting on it.
@@ -233,7 +258,9 @@ int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flag
                        const Program& program) {
   const char* const verb =
       command.verb == rpc::AdminVerb::kPrepareRestore ? "restore" : rpc::ToString(command.verb);
-  return Change(verb, command, common, program).Go(flags);
+  CommonFlags asked = common;
+  asked.dry_run = common.dry_run || command.dry_run;
+  return Change(verb, command, asked, program).Go(flags);
 }
 
 int ShowPlans(const CommonFlags& common, const Program& program) {

@@ -12,12 +12,13 @@
 
 namespace mainstay::ctl {
 
-// Options that apply only with a coordinator.
+// Options of single verbs. All but the last apply only with a coordinator.
 struct ChangeFlags {
   bool in_place = false;
   bool pending_only = false;
-  bool preview = false;    // this dry run precedes the confirmation prompt and the real run
-  int64_t at_unix_ms = 0;  // of switchover: not before; 0: now
+  bool preview = false;              // this dry run precedes the confirmation prompt and the real run
+  int64_t at_unix_ms = 0;            // of switchover: not before; 0: now
+  std::string move_timeout = "60s";  // of promote and demote, which an agent answers within 45 s
 };
 int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flags, const CommonFlags& common,
                        const Program& program);

@@ -7,6 +7,7 @@
 #include "agent/ctl/table.h"
 #include "lib/base/json.h"
 #include "lib/base/wall_clock.h"
+#include "lib/coordinator/leader_state.h"
 #include "lib/engine/description.h"
 #include "lib/rpc/wire/json.h"
 
@@ -27,6 +28,12 @@ Colour RowColour(const Cluster::MemberInfo& known) {
 std::string SyncText(const v1::MemberStatus& row) {
   if (row.sync()) return row.voter() ? "yes" : "joining";
   return row.voter() ? "voter" : "-";
+}
+
+std::string RoleText(const Cluster::MemberInfo& known) {
+  if (known.row.role() == v1::ROLE_STANDBY_LEADER) return "standby leader";
+  if (known.own == nullptr && known.row.role() == v1::ROLE_UNSPECIFIED) return "-";
+  return EnumName(v1::Role_descriptor(), known.row.role());
 }
 
 // What -o wide adds to a line.
@@ -56,9 +63,7 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
                             : row.has_age()      ? FormatSeconds(Seconds(row.age()))
                                                  : "never";
     std::vector<std::string> cells = {Printable(name),
-                                      known.own == nullptr && row.role() == v1::ROLE_UNSPECIFIED
-                                          ? "-"
-                                          : EnumName(v1::Role_descriptor(), row.role()),
+                                      RoleText(known),
                                       StateText(known),
                                       row.timeline() == 0 ? "-" : absl::StrCat(row.timeline()),
                                       leads                 ? "-"
@@ -89,6 +94,12 @@ std::string LockLine(const Cluster& cluster) {
 std::string DurabilityLine(const Cluster& cluster) {
   const auto& d = cluster.best->durability();
   const std::string in_force = EnumName(v1::Durability_descriptor(), d.in_force());
+  if (cluster.follows()) {
+    return d.wished() == d.in_force()
+               ? in_force
+               : absl::StrCat(in_force, " while it follows; ",
+                              EnumName(v1::Durability_descriptor(), d.wished()), " after `mainstay promote`");
+  }
   std::string out = in_force;
   if (d.wished() != d.in_force())
     absl::StrAppend(&out, " (requested: ", EnumName(v1::Durability_descriptor(), d.wished()), ")");
@@ -108,6 +119,52 @@ std::string DurabilityLine(const Cluster& cluster) {
     absl::StrAppend(&out, "; a failover needs ", d.freeze(), " of ", absl::StrJoin(d.voters(), ", "));
   }
   return Printable(out);
+}
+
+const char* SourceDoing(v1::SourceState state) {
+  switch (state) {
+    case v1::SOURCE_STATE_UNREACHABLE:
+      return "does not answer";
+    case v1::SOURCE_STATE_REFUSING:
+      return "runs but cannot be asked";
+    case v1::SOURCE_STATE_CLOSED:
+      return "accepts no writes";
+    case v1::SOURCE_STATE_WRITABLE:
+      return "accepts writes";
+    default:
+      return "is in an unknown state";
+  }
+}
+
+// The status that says most about the source: only the leader streams from it.
+const v1::Status& SourceTeller(const Cluster& cluster) {
+  return cluster.leader_answers ? *cluster.members.at(cluster.leader).own : *cluster.best;
+}
+
+std::string SourceText(const Cluster& cluster) {
+  const v1::SourceStatus& source = SourceTeller(cluster).source();
+  const std::string& address = source.address();
+  if (address.empty())
+    return "this cluster follows a source, but none is configured: set source.address, or run `mainstay "
+           "promote`";
+  if (source.handed_over())
+    return absl::StrCat("handed over to ", address, ", and waiting for `mainstay promote` there");
+  if (cluster.follows() && !cluster.leader_answers)
+    return absl::StrCat("follows ", address,
+                        cluster.leader.empty() ? ", not streaming" : "; whether it streams is not known");
+  const char* const doing = SourceDoing(source.state());
+  if (!source.following()) {
+    return absl::StrCat(address, " ", doing, source.state() == v1::SOURCE_STATE_WRITABLE ? " too" : "",
+                        "; this cluster does not follow it");
+  }
+  std::string out = absl::StrCat("follows ", address, source.streaming() ? ", streaming" : ", not streaming");
+  if (source.has_lag_bytes()) {
+    absl::StrAppend(&out, ", ", source.lag_bytes() == 0 ? "no lag" : Bytes(source.lag_bytes()) + " behind");
+  } else if (source.streaming()) {
+    absl::StrAppend(&out, ", lag not known");
+  }
+  if (source.state() != v1::SOURCE_STATE_WRITABLE) absl::StrAppend(&out, "; the source ", doing);
+  return out;
 }
 
 std::string When(const google::protobuf::Timestamp& t) {
@@ -207,9 +264,10 @@ std::string RenderBrokers(const Cluster& cluster, bool colours, bool wide) {
 
 std::string Heading(const Cluster& cluster, bool colours) {
   const v1::Status& s = *cluster.best;
+  const std::string word = coordinator::LeaderWord(s);
   std::string leader = cluster.leader.empty()
-                           ? Paint("no primary", Colour::kRed, colours)
-                           : absl::StrCat("primary ", Printable(cluster.leader),
+                           ? Paint("no " + word, Colour::kRed, colours)
+                           : absl::StrCat(word, " ", Printable(cluster.leader),
                                           cluster.leader_answers || cluster.closed ? "" : " (no answer)");
   std::string out = absl::StrCat("Cluster ", Paint(Printable(s.cluster()), Colour::kBold, colours), "  ",
                                  Printable(s.engine()), " ", Printable(s.database().version()), "  epoch ",
@@ -230,6 +288,8 @@ std::string RenderStatus(const Cluster& cluster, bool colours, bool wide, bool r
   if (cluster.best->has_broker())
     return absl::StrCat(RenderBrokers(cluster, colours, wide), risks ? RiskLines(cluster, colours) : "");
   std::string out = Heading(cluster, colours) + MemberTable(cluster, colours, wide);
+  if (SourceTeller(cluster).has_source())
+    absl::StrAppend(&out, "Source      ", Wrap(Printable(SourceText(cluster)), 12), "\n");
   absl::StrAppend(&out, "Lock        ", Wrap(LockLine(cluster), 12), "\n");
   absl::StrAppend(&out, "Durability  ", Wrap(DurabilityLine(cluster), 12), "\n", ArchiveLines(cluster, wide));
   out += RestartLines(cluster);
@@ -250,6 +310,8 @@ std::string StatusJson(const Cluster& cluster, bool pretty, bool risks) {
   out["lock"] = OrderedJson::parse(rpc::MessageToJson(cluster.best->lock(), false), nullptr, false);
   out["durability"] =
       OrderedJson::parse(rpc::MessageToJson(cluster.best->durability(), false), nullptr, false);
+  if (const v1::Status& teller = SourceTeller(cluster); teller.has_source())
+    out["source"] = OrderedJson::parse(rpc::MessageToJson(teller.source(), false), nullptr, false);
   if (const v1::Archive* const a = ArchiveOf(cluster); a != nullptr)
     out["archive"] = OrderedJson::parse(rpc::MessageToJson(*a, false), nullptr, false);
   out["members"] = OrderedJson::array();

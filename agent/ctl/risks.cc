@@ -34,7 +34,10 @@ void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
     }
   }
   if (others > 0 && able == 0)
-    out->push_back("no member could take over: the next failure of the primary stops writes");
+    out->push_back(cluster.follows()
+                       ? "no member could take over: the next failure of the standby leader stops the stream "
+                         "from the source"
+                       : "no member could take over: the next failure of the primary stops writes");
 }
 
 // A Redis primary refuses a restart: its data are in memory.

@@ -22,6 +22,13 @@
 namespace mainstay::ctl {
 namespace {
 
+// For --check. After a handover nobody accepts writes, at either site.
+bool Serves(const v1::Status& leader) {
+  if (leader.role() == v1::ROLE_STANDBY_LEADER)
+    return leader.source().streaming() && !leader.source().handed_over();
+  return leader.database().writable() && !leader.database().refuses_writes();
+}
+
 int PrintStatus(const Cluster& cluster, const CommandLine& p, const Program& program) {
   const bool all = p.status.check == "all";
   *program.out << (IsMachineReadable(p.common)
@@ -29,8 +36,7 @@ int PrintStatus(const Cluster& cluster, const CommandLine& p, const Program& pro
                        : RenderStatus(cluster, UseColour(program), p.common.output == "wide", all));
   if (p.status.check.empty()) return kExitOk;
   const v1::Status* leader = cluster.leader_answers ? cluster.members.at(cluster.leader).own : nullptr;
-  const bool good =
-      leader != nullptr && leader->database().writable() && !leader->database().refuses_writes();
+  const bool good = leader != nullptr && Serves(*leader);
   const bool safe = !all || (cluster.warnings.empty() && Risks(cluster).empty());
   return good && safe ? kExitOk : kExitFailed;
 }

@@ -1,5 +1,5 @@
-// Dispatches admin requests (switchover, failover, restart, reinit, reload, restore, backup) and peers' calls
-// (report, freeze, promise).
+// Dispatches admin requests (switchover, failover, promote, demote, restart, reinit, reload, restore, backup)
+// and peers' calls (report, freeze, promise).
 #include "agent/driver/driver.h"
 
 #include <utility>
@@ -20,7 +20,9 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
   election::AdminAsked asked;
   asked.id = command.id;
   asked.target = command.target;
-  asked.force = command.verb == rpc::AdminVerb::kFailover && command.accept_loss;
+  asked.force = rpc::RowOf(command.verb).Has(rpc::VerbRow::kLostWrites) && command.accept_loss;
+  asked.source_stopped = command.source_stopped;
+  asked.dry_run = command.dry_run;
   asked.durability = command.durability;
   switch (command.verb) {
     case rpc::AdminVerb::kSwitchover:
@@ -46,6 +48,12 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
       break;
     case rpc::AdminVerb::kForget:
       asked.kind = election::AdminKind::kForget;
+      break;
+    case rpc::AdminVerb::kPromote:
+      asked.kind = election::AdminKind::kPromote;
+      break;
+    case rpc::AdminVerb::kDemote:
+      asked.kind = election::AdminKind::kDemote;
       break;
     case rpc::AdminVerb::kRestart:
       BeginTask(command, EngineTask::kRestart);
@@ -103,8 +111,10 @@ void Driver::BeginTask(const rpc::AdminCommand& command, EngineTask task) {
   }
   if (task == EngineTask::kReinit && (state_.lead || state_.open_epoch != 0 || state_.db.writable)) {
     const bool alone = state_.view != nullptr && state_.view->members.size() < 2;
-    return refuse(alone ? "this is the only member: there is no other to clone from"
-                        : "this member is the primary, so its data cannot be deleted. Switch over first");
+    if (alone) return refuse("this is the only member: there is no other to clone from");
+    const bool follows = state_.view != nullptr && state_.view->site.following;
+    return refuse(std::string("this member is the ") + (follows ? "standby leader" : "primary") +
+                  ", so its data cannot be deleted. Switch over first");
   }
   if (task == EngineTask::kReinit && state_.view != nullptr && state_.view->HasVoter(state_.set->self.name) &&
       state_.view->voters.size() == 1) {

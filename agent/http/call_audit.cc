@@ -51,6 +51,26 @@ void FillOutcome(const rpc::CallRecord& call, audit::Event* e) {
   if (bad) e->error = audit::Problem{rpc::ToString(status), call.answer.message};
 }
 
+// A dry run changes nothing, so its refusal is no warning.
+void FillDryRun(const rpc::CallRecord& call, audit::Event* e) {
+  const char* const verb = rpc::ToString(call.command.verb);
+  e->action = "dry-run";
+  e->request->params.emplace_back("verb", verb);
+  if (call.started) {
+    e->stage = audit::Stage::kStarted;
+    e->msg = absl::StrCat("an administrator asked whether ", verb, " would be refused");
+    return;
+  }
+  const bool refuses = call.answer.status == election::AdminStatus::kRefused;
+  if (!call.refused.empty() || (!refuses && call.answer.status != election::AdminStatus::kDone))
+    return FillOutcome(call, e);
+  e->stage = audit::Stage::kCompleted;
+  e->outcome = audit::Outcome::kSuccess;
+  e->took = call.took;
+  e->msg = absl::StrCat("nothing was changed; ", refuses ? absl::StrCat(verb, " would be refused: ") : "",
+                        call.answer.message);
+}
+
 }  // namespace
 
 audit::Event ToEvent(const rpc::CallRecord& call) {
@@ -67,6 +87,8 @@ audit::Event ToEvent(const rpc::CallRecord& call) {
   const rpc::VerbRow& row = rpc::RowOf(call.command.verb);
   if (row.Has(rpc::VerbRow::kLostWrites) || call.command.accept_loss)
     e.request->params.emplace_back("accept_loss", call.command.accept_loss ? "true" : "false");
+  if (row.Has(rpc::VerbRow::kSourceStopped))
+    e.request->params.emplace_back("source_stopped", call.command.source_stopped ? "true" : "false");
   if (row.Has(rpc::VerbRow::kTask)) e.request->params.emplace_back("task", ToString(call.command.task));
   if (row.Has(rpc::VerbRow::kDurability)) {
     e.request->params.emplace_back("durability", election::ToString(call.command.durability));
@@ -81,6 +103,8 @@ audit::Event ToEvent(const rpc::CallRecord& call) {
     e.reason.clear();
     e.request->params.clear();
     e.msg = absl::StrCat(call.method, " was answered");
+  } else if (call.command.dry_run) {
+    FillDryRun(call, &e);
   } else if (call.started) {
     e.stage = audit::Stage::kStarted;
     e.msg = absl::StrCat("an administrator asked for ", e.action);

@@ -139,7 +139,7 @@ void HttpChanges::Run(const std::shared_ptr<Job>& job, AdminCommand command, boo
       answered(answer);
     });
   };
-  if (!of_leader || view->role == election::Role::kPrimary) return parts_.api->Submit(command, end);
+  if (!of_leader || rpc::IsLeader(view->role)) return parts_.api->Submit(command, end);
   const bool leaderless = command.verb == AdminVerb::kFailover;
   const election::Name& to = leaderless ? command.target : view->leader;
   if (to == view->member) return parts_.api->Submit(command, end);
@@ -264,8 +264,7 @@ void HttpChanges::Reinitialize(const std::shared_ptr<Job>& job) {
   const auto asked = patroni::ReadReinit(job->request);
   if (asked.refusal) return job->reply(Plain(*asked.refusal));
   const auto facts = FactsNow(*job->view);
-  if (facts.view.role == election::Role::kPrimary)
-    return job->reply(Plain(503, "I am the leader, can not reinitialize"));
+  if (rpc::IsLeader(facts.view.role)) return job->reply(Plain(503, "I am the leader, can not reinitialize"));
   if (facts.view.leader.empty()) return job->reply(Plain(503, "Cluster has no leader, can not reinitialize"));
   AdminCommand command;
   command.verb = AdminVerb::kReinit;

@@ -33,8 +33,11 @@ std::vector<Check> ReadyChecks(const rpc::StatusView& view, bool serving) {
   if (view.broker != nullptr)
     return {{"serving", serving, ""}, {"node", view.broker->ready, view.broker->ready_why}};
   const auto& db = view.database;
+  // A standby leader serves reads and its replicas, also while the source is down.
   const bool role =
-      view.role == Role::kPrimary ? db.writable : view.role == Role::kReplica && !db.streaming_from.empty();
+      view.role == Role::kPrimary
+          ? db.writable
+          : view.role == Role::kStandbyLeader || (view.role == Role::kReplica && !db.streaming_from.empty());
   return {{"serving", serving, ""}, {"database", db.state == DbState::kRunning, ""}, {"role", role, ""}};
 }
 

@@ -27,6 +27,7 @@ rpc::StatusView Sample() {
   v.role = election::Role::kReplica;
   v.database.replay_offset = 1;
   v.decisions.push_back({.row = "data.loss", .unix_ms = UnixMillis()});
+  v.source.emplace();
   v.archive = std::make_shared<rpc::ArchiveView>();
   v.dumps = std::make_shared<rpc::DumpView>();
   return v;

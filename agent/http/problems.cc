@@ -30,9 +30,10 @@ const char* WhyUnhealthy(const rpc::StatusView& v) {
   }
   if (db.verdict == Verdict::kHung) return "Its database is hung";
   if (v.role == Role::kPrimary) return db.writable ? "" : "Its database is not open for writes";
-  return v.role == Role::kReplica && !db.streaming_from.empty()
-             ? ""
-             : "Its database receives nothing from a primary";
+  if (v.role == Role::kStandbyLeader) return "";  // a source that does not stream has a warning of its own
+  if (v.role == Role::kReplica && !db.streaming_from.empty()) return "";
+  return rpc::Follows(v) ? "Its database receives nothing from a standby leader"
+                         : "Its database receives nothing from a primary";
 }
 
 void AddDatabaseProblems(const rpc::StatusView& v, std::vector<Problem>* out) {

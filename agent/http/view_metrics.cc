@@ -71,7 +71,8 @@ void WriteMembers(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
   }
   w.Family("mainstay_replay_backlog_bytes", Type::kGauge,
            "Log that this replica has received but not replayed.");
-  if (const rpc::DatabaseView& db = v.database; v.role == Role::kReplica && db.replay_offset != 0)
+  if (const rpc::DatabaseView& db = v.database;
+      (v.role == Role::kReplica || v.role == Role::kStandbyLeader) && db.replay_offset != 0)
     w.Sample({{"member", v.member}}, static_cast<double>(db.offset - std::min(db.offset, db.replay_offset)));
   w.Family("mainstay_member_voter", Type::kGauge, "1 while this member is in the recorded sync set.");
   for (const auto& m : v.members) w.Sample({{"member", m.name}}, m.voter ? 1 : 0);
@@ -169,21 +170,33 @@ void WriteDumps(const rpc::DumpView& d, int64_t unix_ms, metrics::Writer& w) {
         d.problem.empty() ? 0 : 1);
 }
 
+void WriteSource(const rpc::SourceView& source, metrics::Writer& w) {
+  Gauge(w, "mainstay_source_following", "1 while this cluster follows its source and accepts no writes.",
+        source.following ? 1 : 0);
+  Gauge(w, "mainstay_source_streaming",
+        "1 while this member streams from the source; only a standby leader does.", source.streaming ? 1 : 0);
+  w.Family("mainstay_source_lag_bytes", Type::kGauge,
+           "How far this member's log is behind the source's; absent if unknown.");
+  if (source.lag_bytes) w.Sample(static_cast<double>(*source.lag_bytes));
+}
+
 // What the alerts and dashboards of all engines ask.
 void WriteHealth(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
   Gauge(w, "mainstay_writable", "1 while this member accepts writes, as its last probe found.",
         AcceptsWrites(v, now) ? 1 : 0);
   w.Family("mainstay_healthy", Type::kGauge,
-           "1 while this member is a primary that runs, a replica that streams or a broker that serves.");
+           "1 while this member is a primary or standby leader that runs, a replica that streams or a broker "
+           "that serves.");
   w.Sample({{"member", v.member}}, IsHealthy(v) ? 1 : 0);
   w.Family("mainstay_member_expected", Type::kGauge, "1 for each member that `mainstay status` lists.");
   for (const auto& m : v.members) w.Sample({{"member", m.name}}, 1);
   w.Family("mainstay_failover_ready", Type::kGauge,
-           "On the primary: 1 if another member could take over now. On a broker: 1 if it serves, and a "
+           "On the primary or standby leader: 1 if another member could take over now. On a broker: 1 if it "
+           "serves, and a "
            "majority would remain without one more node.");
   if (v.broker != nullptr) {
     w.Sample(IsHealthy(v) && v.broker->running.size() * 2 > v.broker->members.size() + 2 ? 1 : 0);
-  } else if (v.role == Role::kPrimary) {
+  } else if (rpc::IsLeader(v.role)) {
     w.Sample(v.failover_obstacle.empty() ? 1 : 0);
   }
   if (engine::Describe(v.engine).has_wal_volume || v.disk_total == 0) return;
@@ -211,6 +224,8 @@ void WriteViewMetrics(const rpc::StatusView& v, MonoTime now, metrics::Writer& w
   WriteHealth(v, now, w);
   if (v.broker != nullptr) return WriteBrokerViewMetrics(v, w);
   States(w, "mainstay_role", "Role of this member; 1 for the current one.", "role", kRoles, v.role);
+  if (v.source || v.role == Role::kStandbyLeader)
+    w.Sample({{"role", "standby_leader"}}, v.role == Role::kStandbyLeader ? 1 : 0);
   States(w, "mainstay_database_state", "State of this member's database; 1 for the current one.", "state",
          kDbStates, v.database.state);
   Gauge(w, "mainstay_up", "1 while the database runs.", v.database.state == DbState::kRunning ? 1 : 0);
@@ -225,8 +240,9 @@ void WriteViewMetrics(const rpc::StatusView& v, MonoTime now, metrics::Writer& w
   WriteLock(v, now, w);
   States(w, "mainstay_durability", "Durability in force; 1 for the current one.", "mode", kDurabilities,
          v.durability.in_force);
-  Gauge(w, "mainstay_durability_degraded", "1 while the durability in force is not the requested one.",
-        v.durability.in_force == v.durability.requested ? 0 : 1);
+  Gauge(w, "mainstay_durability_degraded",
+        "1 while the durability in force is not the requested one; 0 while following a source.",
+        v.durability.in_force == v.durability.requested || rpc::Follows(v) ? 0 : 1);
   Gauge(w, "mainstay_sync_standbys", "Standbys that can acknowledge writes.",
         static_cast<double>(v.durability.sync.names.size()));
   Gauge(w, "mainstay_paused", "1 while automatic failover is paused.", v.paused ? 1 : 0);
@@ -237,6 +253,7 @@ void WriteViewMetrics(const rpc::StatusView& v, MonoTime now, metrics::Writer& w
   Gauge(w, "mainstay_warnings", "Warnings in `mainstay status`.", static_cast<double>(v.warnings.size()));
   WriteFailing(v, w);
   WriteMembers(v, now, w);
+  if (v.source) WriteSource(*v.source, w);
   if (v.archive != nullptr) WriteArchive(*v.archive, UnixMillis(), w);
   if (v.dumps != nullptr) WriteDumps(*v.dumps, UnixMillis(), w);
 }

@@ -50,6 +50,7 @@ void AddCluster(std::string* out, const v1::ClusterEvent& event) {
   AddText(out, "problem", s.problem());
   AddText(out, "leader", s.leader());
   AddText(out, "plan", s.plan_id());
+  if (s.following()) AddText(out, "follows", s.source().empty() ? "a source" : s.source());
   absl::StrAppend(out, ",\"epoch\":", s.epoch(), ",\"paused\":", s.paused() ? "true" : "false",
                   ",\"members\":[");
   for (int i = 0; i < event.members_size(); ++i) {
@@ -124,6 +125,7 @@ absl::StatusOr<ChangeRequest> ParseChange(const std::string& body) {
   MAINSTAY_ASSIGN_OR_RETURN(const bool dry_run, flag("dry_run"));
   out.ask.meta.set_dry_run(dry_run);
   MAINSTAY_ASSIGN_OR_RETURN(out.ask.accept_loss, flag("accept_loss"));
+  MAINSTAY_ASSIGN_OR_RETURN(out.ask.source_stopped, flag("source_stopped"));
   MAINSTAY_ASSIGN_OR_RETURN(out.ask.pending_only, flag("pending_only"));
   MAINSTAY_ASSIGN_OR_RETURN(out.ask.in_place, flag("in_place"));
   return out;

@@ -32,7 +32,9 @@ constexpr std::pair<const char*, const char*> kElsewhere[] = {
     {"slots", "Mainstay makes a slot for each member and leaves all others alone"},
     {"ignore_slots", "Mainstay leaves slots that are not its own alone"},
     {"member_slots_ttl", "`mainstay forget` drops a member's slot"},
-    {"standby_cluster", "Mainstay has no standby clusters"},
+    {"standby_cluster",
+     "it is source.address of the members' configuration; `mainstay promote` and `mainstay demote` change "
+     "who accepts writes"},
 };
 
 // The current value of a read-only setting in GET /config; null if it has none.
@@ -60,7 +62,8 @@ std::string Take(const std::string& key, const Json& value, const Facts& f, Conf
     (key == "pause" ? wanted->pause : key == "synchronous_mode" ? wanted->sync : wanted->strict) = truth;
     return "";
   }
-  if (value.is_null()) return "";  // removing a setting that is not stored is a no-op
+  // Removing a setting that is not stored is a no-op. Removing standby_cluster is Patroni's promotion.
+  if (value.is_null() && !(key == "standby_cluster" && rpc::Follows(f.view))) return "";
   if (const Json shown = Shown(f, key); !shown.is_null() && shown == value) return "";
   for (const auto& [name, where] : kElsewhere) {
     if (key == name) return absl::StrCat(key, " cannot be changed here: ", where);
@@ -108,6 +111,7 @@ ParseResult<ConfigRequest> ReadConfig(const http::Request& request, const Facts&
     }
     absl::StrAppend(&wrong, problem, "\n");
   }
+  if (replace && !json->contains("standby_cluster")) wrong += Take("standby_cluster", nullptr, f, &wanted);
   if (!wrong.empty()) return refuse(422, wrong);
   const Durability now = RequestedDurability(f);
   if (replace) {  // what is not named gets its default

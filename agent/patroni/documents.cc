@@ -1,6 +1,7 @@
 // Patroni's JSON documents (/patroni, /cluster, /history, /config, /failsafe), with its fields in its order.
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -124,7 +125,9 @@ void AddReplication(const Facts& f, OrderedJson* out) {
 void AddRunning(const Facts& f, OrderedJson* out) {
   const auto& db = f.view.database;
   (*out)["postmaster_start_time"] = PythonTime(db.start_unix_ms);
-  (*out)["role"] = db.writable ? "primary" : "replica";
+  (*out)["role"] = db.writable                                     ? "primary"
+                   : f.view.role == election::Role::kStandbyLeader ? "standby_leader"
+                                                                   : "replica";
   (*out)["server_version"] = ServerVersion(db.version);
   OrderedJson xlog;
   if (db.writable) {
@@ -167,7 +170,7 @@ void AddPending(const Facts& f, OrderedJson* out) {
 
 std::string MemberState(const Facts& f, const rpc::MemberView& m, bool leads) {
   if (m.name == f.view.member) {
-    const std::string replication = leads ? "" : ReplicationState(f);
+    const std::string replication = leads && !rpc::Follows(f.view) ? "" : ReplicationState(f);
     return replication.empty() ? StateOf(m.state, m.detail, f.view.database.empty) : replication;
   }
   if (leads || m.state != DbState::kRunning) return StateOf(m.state, "", false);
@@ -204,7 +207,7 @@ OrderedJson MemberJson(const Facts& f, const rpc::MemberView& m) {
   const SyncKind kind = SyncOf(f, m.name);
   OrderedJson out;
   out["name"] = m.name;
-  out["role"] = leads                       ? "leader"
+  out["role"] = leads                       ? (rpc::Follows(f.view) ? "standby_leader" : "leader")
                 : kind == SyncKind::kSync   ? "sync_standby"
                 : kind == SyncKind::kQuorum ? "quorum_standby"
                                             : "replica";
@@ -227,6 +230,21 @@ OrderedJson MemberJson(const Facts& f, const rpc::MemberView& m) {
   return out;
 }
 
+// Patroni's section has several hosts but one port.
+OrderedJson StandbyCluster(const rpc::SourceView& source) {
+  OrderedJson out = OrderedJson::object();
+  std::string hosts;
+  for (const absl::string_view address : absl::StrSplit(source.address, ',')) {
+    std::string host;
+    int port = 0;
+    if (!Split(std::string(absl::StripAsciiWhitespace(address)), &host, &port)) continue;
+    absl::StrAppend(&hosts, hosts.empty() ? "" : ",", host);
+    out["host"] = hosts;
+    if (!out.contains("port")) out["port"] = port;
+  }
+  return out;
+}
+
 }  // namespace
 
 int ServerVersion(const std::string& version) {
@@ -239,7 +257,8 @@ int ServerVersion(const std::string& version) {
 }
 
 election::Durability RequestedDurability(const Facts& f) {
-  return f.view.role == election::Role::kPrimary ? f.view.durability.requested : f.view.durability.in_force;
+  return rpc::IsLeader(f.view.role) || rpc::Follows(f.view) ? f.view.durability.requested
+                                                            : f.view.durability.in_force;
 }
 
 int64_t LockSeen(const Facts& f) {
@@ -259,9 +278,7 @@ std::string StatusDocument(const Facts& f) {
   if (v.database.state == DbState::kRunning) {
     AddRunning(f, &out);
   } else {
-    out["role"] = v.role == election::Role::kPrimary ? "primary"
-                  : v.database.empty                 ? "uninitialized"
-                                                     : "replica";
+    out["role"] = v.database.empty && !rpc::IsLeader(v.role) ? "uninitialized" : RoleWord(f);
   }
   if (v.paused) out["pause"] = true;
   if (v.leader.empty()) out["cluster_unlocked"] = true;
@@ -329,6 +346,7 @@ std::optional<std::string> ConfigDocument(const Facts& f) {
   }
   out["synchronous_mode_strict"] = d == election::Durability::kStrict;
   out["synchronous_node_count"] = f.options.sync_count;
+  if (v.source && v.source->following) out["standby_cluster"] = StandbyCluster(*v.source);
   if (v.paused) out["pause"] = true;
   return PythonJson(out);
 }

@@ -65,6 +65,8 @@ void WriteDatabase(const Facts& f, metrics::Writer& w) {
   const bool runs = db.state == DbState::kRunning;
   const bool primary = runs && db.writable;
   const bool replica = IsReplica(f);
+  const bool standby_leader = runs && !db.writable && f.view.role == election::Role::kStandbyLeader;
+  const bool replays = replica || standby_leader;
   const SyncKind kind = replica ? SyncOf(f, f.view.member) : SyncKind::kNone;
   Write(
       f,
@@ -78,7 +80,8 @@ void WriteDatabase(const Facts& f, metrics::Writer& w) {
           {"xlog_location", Type::kCounter,
            "Current location of the Postgres transaction log, 0 if this node is not the leader.",
            primary ? Number(db.offset) : 0},
-          {"standby_leader", Type::kGauge, "Value is 1 if this node is the standby_leader, 0 otherwise.", 0},
+          {"standby_leader", Type::kGauge, "Value is 1 if this node is the standby_leader, 0 otherwise.",
+           Number(standby_leader)},
           {"replica", Type::kGauge, "Value is 1 if this node is a replica, 0 otherwise.", Number(replica)},
           {"sync_standby", Type::kGauge, "Value is 1 if this node is a sync standby, 0 otherwise.",
            Number(kind == SyncKind::kSync)},
@@ -86,15 +89,15 @@ void WriteDatabase(const Facts& f, metrics::Writer& w) {
            Number(kind == SyncKind::kQuorum)},
           {"xlog_received_location", Type::kCounter,
            "Current location of the received Postgres transaction log, 0 if this node is not a replica.",
-           replica ? Number(db.offset) : 0},
+           replays ? Number(db.offset) : 0},
           {"xlog_replayed_location", Type::kCounter,
            "Current location of the replayed Postgres transaction log, 0 if this node is not a replica.",
-           replica ? Number(db.replay_offset) : 0},
+           replays ? Number(db.replay_offset) : 0},
           {"xlog_replayed_timestamp", Type::kGauge,
            "Current timestamp of the replayed Postgres transaction log, 0 if null.",
-           replica ? static_cast<double>(db.replayed_unix_ms) / 1000 : 0},
+           replays ? static_cast<double>(db.replayed_unix_ms) / 1000 : 0},
           {"xlog_paused", Type::kGauge, "Value is 1 if the Postgres xlog is paused, 0 otherwise.",
-           Number(replica && db.replay_paused)},
+           Number(replays && db.replay_paused)},
           {"postgres_streaming", Type::kGauge, "Value is 1 if Postgres is streaming, 0 otherwise.",
            Number(!ReplicationState(f).empty())},
           {"postgres_in_archive_recovery", Type::kGauge,

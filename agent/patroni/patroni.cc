@@ -95,22 +95,25 @@ constexpr std::pair<const char*, Check> kChecks[] = {
     {"/health", Check::kHealth},
 };
 
+bool Leads(const Facts& f) { return IsPrimary(f) || IsStandbyLeader(f); }
+
 bool Holds(Check check, const http::Request& request, const Facts& f) {
   const auto serves_as = [&](SyncKind kind) {
     return SyncOf(f, f.view.member) == kind && ReplicaServes(request, f);
   };
   switch (check) {
     case Check::kPrimary:
-    case Check::kLeader:
       return IsPrimary(f);
+    case Check::kLeader:
+      return Leads(f);
     case Check::kStandbyLeader:
-      return false;  // Mainstay has no standby clusters
+      return IsStandbyLeader(f);
     case Check::kHealth:
       return f.view.database.state == DbState::kRunning;
     case Check::kReplica:
       return ReplicaServes(request, f);
     case Check::kReadOnly:
-      return IsPrimary(f) || ReplicaServes(request, f);
+      return Leads(f) || ReplicaServes(request, f);
     case Check::kSync:
       return serves_as(SyncKind::kSync);
     case Check::kQuorum:
@@ -118,9 +121,9 @@ bool Holds(Check check, const http::Request& request, const Facts& f) {
     case Check::kAsync:
       return serves_as(SyncKind::kNone);
     case Check::kReadOnlySync:
-      return SyncOf(f, f.view.member) != SyncKind::kUnknown && (IsPrimary(f) || serves_as(SyncKind::kSync));
+      return SyncOf(f, f.view.member) != SyncKind::kUnknown && (Leads(f) || serves_as(SyncKind::kSync));
     case Check::kReadOnlyQuorum:
-      return SyncOf(f, f.view.member) != SyncKind::kUnknown && (IsPrimary(f) || serves_as(SyncKind::kQuorum));
+      return SyncOf(f, f.view.member) != SyncKind::kUnknown && (Leads(f) || serves_as(SyncKind::kQuorum));
   }
   return false;
 }
@@ -179,18 +182,29 @@ Options ToOptions(const Config& config, const std::string& listening) {
 
 bool HoldsLock(const Facts& f) {
   const auto& v = f.view;
-  if (v.role != Role::kPrimary) return false;
+  if (!rpc::IsLeader(v.role)) return false;
   if (!v.lock.permitted_until.is_past() && v.lock.permitted_until > f.now) return true;
   return v.paused && v.lock.health == rpc::LockHealth::kUnreachable;
 }
 
 bool IsPrimary(const Facts& f) {
-  return HoldsLock(f) && f.view.database.state == DbState::kRunning && f.view.database.writable;
+  return f.view.role == Role::kPrimary && HoldsLock(f) && f.view.database.state == DbState::kRunning &&
+         f.view.database.writable;
+}
+
+bool IsStandbyLeader(const Facts& f) {
+  return f.view.role == Role::kStandbyLeader && HoldsLock(f) && f.view.database.state == DbState::kRunning &&
+         !f.view.database.writable;
+}
+
+const char* RoleWord(const Facts& f) {
+  if (f.view.role == Role::kStandbyLeader) return "standby_leader";
+  return f.view.role == Role::kPrimary ? "primary" : "replica";
 }
 
 bool IsReplica(const Facts& f) {
   return f.view.database.state == DbState::kRunning && !f.view.database.writable &&
-         f.view.role != Role::kPrimary && f.view.role != Role::kFenced;
+         !rpc::IsLeader(f.view.role) && f.view.role != Role::kFenced;
 }
 
 SyncKind SyncOf(const Facts& f, const election::Name& member) {
@@ -204,6 +218,8 @@ SyncKind SyncOf(const Facts& f, const election::Name& member) {
 }
 
 std::string ReplicationState(const Facts& f) {
+  if (f.view.role == Role::kStandbyLeader)
+    return f.view.source && f.view.source->streaming ? "streaming" : "";
   return IsReplica(f) && !f.view.database.streaming_from.empty() ? "streaming" : "";
 }
 
@@ -251,7 +267,7 @@ std::optional<int> HealthCode(const std::string& path, const http::Request& requ
 
 std::string NotReady(const http::Request& request, const Facts& f) {
   const auto& db = f.view.database;
-  if (IsPrimary(f)) return "";
+  if (Leads(f)) return "";
   if (db.state != DbState::kRunning) return "PostgreSQL is not running";
   if (ReplicationState(f) != "streaming") return "PostgreSQL replication state is not streaming";
   const bool write = request.Param("mode").value_or("") == "write";

@@ -56,7 +56,10 @@ struct Facts {
 // ---- state of this member ----
 bool HoldsLock(const Facts& f);  // the lease is valid, or the cluster is paused and its lock unreachable
 bool IsPrimary(const Facts& f);  // holds the lock, and its database accepts writes
-bool IsReplica(const Facts& f);  // its database runs as a replica
+bool IsStandbyLeader(const Facts& f);  // holds the lock of a cluster that follows, and its database runs
+bool IsReplica(const Facts& f);        // its database runs as a replica of another member
+// "primary", "standby_leader" or "replica", whatever its database does.
+const char* RoleWord(const Facts& f);
 enum class SyncKind : uint8_t { kUnknown, kNone, kSync, kQuorum };
 // kSync: the member has every acknowledged write. kQuorum: it is one of several voters, of which enough have
 // each write. kUnknown: the record is too old to tell.
@@ -69,7 +72,7 @@ int ServerVersion(const std::string& version);
 const rpc::MemberView* Find(const rpc::StatusView& v, const election::Name& name);
 // As Patroni's parse_bool: true, "true", "on", "yes", "1", 1, and their opposites; absent: none of them.
 std::optional<bool> ParseBool(const Json& value);
-// The requested durability. Only the primary knows it; other members return the one in force.
+// The requested durability. A primary's replicas return the one in force.
 election::Durability RequestedDurability(const Facts& f);
 // When the lock was last known to answer, in seconds since 1970; 0: never.
 int64_t LockSeen(const Facts& f);

@@ -145,8 +145,7 @@ ParseResult<SwitchoverRequest> ReadSwitchover(const http::Request& request, cons
 
 bool RestartMatches(const ScheduledRestart& what, const Facts& f) {
   const auto& db = f.view.database;
-  if (!what.role.empty() && what.role != (f.view.role == election::Role::kPrimary ? "primary" : "replica"))
-    return false;
+  if (!what.role.empty() && what.role != RoleWord(f)) return false;
   const int version = ServerVersion(db.version);
   if (!what.below_version.empty() && version != 0 && version >= ServerVersion(what.below_version))
     return false;

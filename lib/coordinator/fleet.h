@@ -22,6 +22,7 @@
 
 #include "absl/status/statusor.h"
 #include "lib/base/time.h"
+#include "lib/coordinator/leader_state.h"
 #include "lib/engine/description.h"
 #include "mainstay/v1/coordinator.pb.h"
 
@@ -66,9 +67,12 @@ struct ClusterState {
   int64_t epoch = 0;  // the highest that any member reported
   std::string engine;
   bool paused = false;
-  std::string problem;  // set if another cluster has the same name
+  bool following = false;  // it follows a source, so `leader` is a standby leader
+  std::string source;      // the address that it follows
+  std::string problem;     // set if another cluster has the same name
   const Member* Find(const std::string& name) const;
   const engine::Description& description() const { return engine::Describe(engine); }
+  std::string leader_word() const { return LeaderWord(engine, following); }
   std::string leader_name() const { return leader == nullptr ? "" : leader->name; }
 };
 
@@ -136,9 +140,10 @@ class Fleet {
 
 // ---- helpers ----
 
-// True if the agent reports being primary and its lease has not expired since that report.
+// True if the agent reports being primary or standby leader, and its lease has not expired since that report.
 bool Leads(const Agent& agent, MonoTime now);
-// How many replicas should acknowledge each write, at most the number available. 0 in async mode.
+// How many replicas should acknowledge each write, at most the number available. 0 in async mode, and
+// while the cluster follows a source.
 int SyncGoal(const ClusterState& cluster);
 v1::ClusterSummary Summarize(const ClusterState& cluster, const std::string& plan_id);
 v1::AgentView View(const ClusterState& cluster, const Member& member, MonoTime now);

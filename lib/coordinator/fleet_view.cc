@@ -48,8 +48,15 @@ std::string Trouble(const ClusterState& cluster, const Member& m) {
   return "";
 }
 
+std::string SourceTrouble(const ClusterState& cluster) {
+  if (!cluster.following || cluster.leader == nullptr) return "";
+  const v1::SourceStatus& source = cluster.leader->status()->source();
+  if (source.handed_over()) return "it has handed over, and waits for `mainstay promote` at the source";
+  return source.streaming() ? "" : absl::StrCat(cluster.leader->name, " is not streaming from the source");
+}
+
 std::string SyncTrouble(const ClusterState& cluster) {
-  if (cluster.leader == nullptr || !cluster.description().has_primary) return "";
+  if (cluster.leader == nullptr || cluster.following || !cluster.description().has_primary) return "";
   const v1::DurabilityStatus& d = cluster.leader->status()->durability();
   const int goal = SyncGoal(cluster);
   if (d.wished() != d.in_force() && (goal > 0 || d.wished() == v1::DURABILITY_ASYNC))
@@ -68,13 +75,15 @@ void AssessHealth(const ClusterState& cluster, v1::ClusterSummary* out) {
   }
   if (cluster.leader == nullptr && cluster.description().has_primary) {
     out->set_health(v1::CLUSTER_HEALTH_NO_LEADER);
-    out->set_problem("no reachable member is the primary; run `mainstay why` for the reason");
+    out->set_problem(absl::StrCat("no reachable member is the ", cluster.leader_word(),
+                                  "; run `mainstay why` for the reason"));
     return;
   }
   std::string problem;
   for (const Member& m : cluster.members) {
     if (problem.empty()) problem = Trouble(cluster, m);
   }
+  if (problem.empty()) problem = SourceTrouble(cluster);
   if (problem.empty()) problem = SyncTrouble(cluster);
   if (problem.empty()) problem = cluster.problem;
   out->set_health(problem.empty() ? v1::CLUSTER_HEALTH_OK : v1::CLUSTER_HEALTH_DEGRADED);
@@ -104,18 +113,29 @@ void FindLeader(ClusterState* out, MonoTime now) {
   }
 }
 
+// Each promotion and demotion begins an epoch, so only members of the highest one know.
+void FindSource(ClusterState* out) {
+  const Member* teller = out->leader;
+  for (const Member& m : out->members) {
+    if (teller == nullptr && m.status() != nullptr && m.status()->epoch() == out->epoch) teller = &m;
+  }
+  if (teller == nullptr || teller->status() == nullptr || !teller->status()->source().following()) return;
+  out->following = true;
+  out->source = teller->status()->source().address();
+}
+
 }  // namespace
 
 bool Leads(const Agent& agent, MonoTime now) {
   if (agent.link != v1::AGENT_LINK_UP || agent.status == nullptr) return false;
   const v1::Status& s = *agent.status;
-  if (s.role() != v1::ROLE_PRIMARY) return false;
+  if (!IsLeader(s.role())) return false;
   if (s.paused()) return true;  // a pause prevents failover, even if the lease has expired
   return s.lock().has_remaining() && ToDuration(s.lock().remaining()) > now - agent.heard_at;
 }
 
 int SyncGoal(const ClusterState& cluster) {
-  if (cluster.leader == nullptr || !cluster.description().has_primary) return 0;
+  if (cluster.leader == nullptr || cluster.following || !cluster.description().has_primary) return 0;
   const v1::Status& s = *cluster.leader->status();
   if (s.durability().wished() == v1::DURABILITY_ASYNC ||
       s.durability().wished() == v1::DURABILITY_UNSPECIFIED)
@@ -151,6 +171,7 @@ ClusterState Fleet::Now(const ClusterKey& key, MonoTime now) const {
   for (auto& [name, m] : members) out.members.push_back(std::move(m));
   for (auto& [name, m] : others) out.members.push_back(std::move(m));
   FindLeader(&out, now);
+  FindSource(&out);
   return out;
 }
 
@@ -178,6 +199,8 @@ v1::ClusterSummary Summarize(const ClusterState& cluster, const std::string& pla
   out.set_members_up(static_cast<int32_t>(
       std::count_if(cluster.members.begin(), cluster.members.end(), [](const Member& m) { return m.up(); })));
   out.set_paused(cluster.paused);
+  out.set_following(cluster.following);
+  out.set_source(cluster.source);
   for (const Member& m : cluster.members) {
     uint64_t lag = 0;
     if (LagOf(cluster, m, &lag)) out.set_worst_lag_bytes(std::max(out.worst_lag_bytes(), lag));

@@ -57,15 +57,15 @@ absl::Status CheckMeta(const v1::ChangeMeta& meta) {
 
 std::string LeaderAndEpoch(const ClusterState& cluster) {
   const std::string who = cluster.leader == nullptr
-                              ? absl::StrCat("no ", cluster.description().leader)
-                              : absl::StrCat(cluster.description().leader, " ", cluster.leader->name);
+                              ? absl::StrCat("no ", cluster.leader_word())
+                              : absl::StrCat(cluster.leader_word(), " ", cluster.leader->name);
   return absl::StrCat(who, ", epoch ", cluster.epoch);
 }
 
 absl::Status CheckExpected(const v1::ChangeMeta& meta, const ClusterState& cluster) {
   if (!meta.expected_leader().empty() && meta.expected_leader() != cluster.leader_name())
     return absl::FailedPreconditionError(absl::StrCat(
-        "you expected ", Cut(meta.expected_leader(), 64), " to be the ", cluster.description().leader, " of ",
+        "you expected ", Cut(meta.expected_leader(), 64), " to be the ", cluster.leader_word(), " of ",
         cluster.key.ToString(), ", but ", cluster.leader == nullptr ? "no member" : cluster.leader_name(),
         " is; check `mainstay status` and try again"));
   if (meta.expected_epoch() != 0 && meta.expected_epoch() != cluster.epoch)

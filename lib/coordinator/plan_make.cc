@@ -46,7 +46,7 @@ absl::Status NotHeard(const Member& m) {
 absl::StatusOr<const Member*> LeaderOf(const ClusterState& cluster) {
   if (cluster.leader == nullptr)
     return absl::FailedPreconditionError(
-        absl::StrCat(cluster.key.ToString(), " has no reachable ", cluster.description().leader,
+        absl::StrCat(cluster.key.ToString(), " has no reachable ", cluster.leader_word(),
                      "; wait for a new one (`mainstay status --watch`), or try `mainstay failover`"));
   return cluster.leader;
 }
@@ -56,8 +56,13 @@ absl::Status CheckTarget(const std::string& target, const ClusterState& cluster)
   const Member* m = cluster.Find(target);
   if (m == nullptr) return NoSuchMember(target, cluster);
   if (m == cluster.leader)
-    return absl::FailedPreconditionError(absl::StrCat(target, " is already the primary"));
+    return absl::FailedPreconditionError(absl::StrCat(target, " is already the ", cluster.leader_word()));
   return m->up() ? absl::OkStatus() : NotHeard(*m);
+}
+
+// The text of a step that waits for a new leader.
+std::string TakesOver(const std::string& who, const ClusterState& cluster) {
+  return who + (cluster.following ? " is standby leader" : " is primary and accepts writes");
 }
 
 // ---- one verb each ----
@@ -71,7 +76,7 @@ absl::Status Switchover(const PlanRequest& ask, const ClusterState& cluster, v1:
     return absl::FailedPreconditionError(absl::StrCat(leader->name, " has no replica to hand over to"));
   const std::string to = ask.target.empty() ? "the best replica" : ask.target;
   AddAsk(plan, AdminVerb::kSwitchover, leader->name, absl::StrCat(leader->name, " hands over to ", to));
-  Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " is primary and accepts writes"));
+  Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, TakesOver(to, cluster));
   return absl::OkStatus();
 }
 
@@ -96,7 +101,7 @@ absl::Status Failover(const PlanRequest& ask, const ClusterState& cluster, v1::P
   AddAsk(plan, AdminVerb::kFailover, asked->name,
          absl::StrCat("failover to ", to, ask.accept_loss ? ", acknowledged writes may be lost" : ""));
   if (cluster.description().has_primary)
-    Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, absl::StrCat(to, " is primary and accepts writes"));
+    Add(plan, v1::STEP_KIND_WAIT_LEADER, ask.target, TakesOver(to, cluster));
   return absl::OkStatus();
 }
 
@@ -131,8 +136,8 @@ absl::Status OfMembers(const PlanRequest& ask, const ClusterState& cluster, v1::
                             Chosen(ask, cluster, row.target == rpc::VerbRow::kMemberOrAll));
   for (const Member* m : chosen) {
     if (ask.verb == AdminVerb::kReinit && m == cluster.leader)
-      return absl::FailedPreconditionError(
-          absl::StrCat(m->name, " is the primary, which the others clone from; name a replica"));
+      return absl::FailedPreconditionError(absl::StrCat(m->name, " is the ", cluster.leader_word(),
+                                                        ", which the others clone from; name a replica"));
     AddAsk(plan, ask.verb, m->name, absl::StrCat(m->name, " ", row.step));
     if (ask.verb == AdminVerb::kReinit)
       Add(plan, v1::STEP_KIND_WAIT_MEMBER, m->name,
@@ -147,9 +152,12 @@ void RestartOne(const ClusterState& cluster, const std::string& name, bool leads
     Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, absl::StrCat(name, " has restarted and is back in service"));
     return;
   }
-  Add(plan, v1::STEP_KIND_WAIT_MEMBER, name,
-      absl::StrCat(name, leads ? " is up and accepts writes again" : " is up and streaming again"));
-  Add(plan, v1::STEP_KIND_WAIT_SYNC, "", "the requested number of replicas acknowledge writes");
+  const char* const back = !leads              ? " is up and streaming again"
+                           : cluster.following ? " is up and standby leader again"
+                                               : " is up and accepts writes again";
+  Add(plan, v1::STEP_KIND_WAIT_MEMBER, name, name + back);
+  if (!cluster.following)
+    Add(plan, v1::STEP_KIND_WAIT_SYNC, "", "the requested number of replicas acknowledge writes");
 }
 
 // Replicas first, the primary last: as a replica, after a switchover.
@@ -181,7 +189,7 @@ absl::Status Restart(const PlanRequest& ask, const ClusterState& cluster, v1::Pl
   }
   AddAsk(plan, AdminVerb::kSwitchover, leader->name,
          absl::StrCat(leader->name, " hands over to the best replica"));
-  Add(plan, v1::STEP_KIND_WAIT_LEADER, "", "another member is primary and accepts writes");
+  Add(plan, v1::STEP_KIND_WAIT_LEADER, "", TakesOver("another member", cluster));
   Add(plan, v1::STEP_KIND_WAIT_MEMBER, leader->name,
       absl::StrCat(leader->name, " is up and streaming again"));
   RestartOne(cluster, leader->name, false, plan);
@@ -195,6 +203,11 @@ absl::StatusOr<const Member*> ArchiverOf(const ClusterState& cluster) {
   if (!cluster.description().has_backups && !cluster.engine.empty())
     return absl::FailedPreconditionError(absl::StrCat("this is for PostgreSQL and Redis, and ",
                                                       cluster.key.ToString(), " is ", cluster.engine));
+  if (cluster.following)
+    return absl::FailedPreconditionError(
+        absl::StrCat(cluster.key.ToString(),
+                     " follows a source, so it neither makes nor restores backups; do that at the source, or "
+                     "run `mainstay promote` first"));
   MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
   if (leader->status()->has_archive()) return leader;
   return absl::FailedPreconditionError(absl::StrCat(cluster.key.ToString(), " has no backups: its primary, ",
@@ -269,6 +282,7 @@ absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterState& cl
   plan.set_state(v1::STEP_STATE_WAITING);
   plan.set_target(ask.target);
   plan.set_accept_loss(ask.accept_loss);
+  plan.set_source_stopped(ask.source_stopped);
   plan.set_leader(cluster.leader_name());
   plan.set_epoch(cluster.epoch);
   *plan.mutable_created() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(unix_ms);

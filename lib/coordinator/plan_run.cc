@@ -19,7 +19,7 @@ constexpr Duration kAskPause = std::chrono::milliseconds(500);  // before a requ
 constexpr Duration kJobIsNew = seconds(10);                     // for an agent to report a job it began
 constexpr Duration kRollbackConfirmation = seconds(3);          // then a switchover counts as rolled back
 
-bool AcceptsWrites(const Member& m) { return m.status() != nullptr && m.status()->database().writable(); }
+bool HasOpened(const Member& m) { return m.status() != nullptr && IsOpen(*m.status()); }
 
 Duration PatienceOf(v1::StepKind kind) {
   switch (kind) {
@@ -34,9 +34,9 @@ Duration PatienceOf(v1::StepKind kind) {
   }
 }
 
-// True if another member has become primary since the plan was made, and accepts writes.
+// True if another member has become the leader since the plan was made, and is open.
 bool HasNewLeader(const v1::Plan& plan, const ClusterState& cluster) {
-  return cluster.leader != nullptr && cluster.epoch > plan.epoch() && AcceptsWrites(*cluster.leader) &&
+  return cluster.leader != nullptr && cluster.epoch > plan.epoch() && HasOpened(*cluster.leader) &&
          cluster.leader->name != plan.leader();
 }
 
@@ -53,12 +53,12 @@ std::string NotBack(const ClusterState& cluster, const Member* m, MonoTime answe
     return s.database().activity().empty() ? "does not run yet" : s.database().activity();
   }
   if (s.has_broker()) return s.broker().ready() ? "" : "does not serve yet";
-  if (m == cluster.leader) return s.database().writable() ? "" : "accepts no writes yet";
+  if (m == cluster.leader) return IsOpen(s) ? "" : "accepts no writes yet";
   return s.database().streaming_from().empty() ? "is not streaming yet" : "";
 }
 
 std::string NotInSync(const ClusterState& cluster) {
-  if (cluster.leader == nullptr) return "no reachable member is the primary";
+  if (cluster.leader == nullptr) return "no reachable member is the " + cluster.leader_word();
   const int goal = SyncGoal(cluster);
   if (goal == 0) return "";
   const v1::DurabilityStatus& d = cluster.leader->status()->durability();
@@ -181,6 +181,7 @@ AgentRequest PlanRun::RequestFor(const v1::Step& step, const Member& member) con
   ParseMethod(step.verb(), &q.command.verb);
   q.command.target = plan_.verb() == step.verb() ? plan_.target() : "";
   q.command.accept_loss = plan_.accept_loss();
+  q.command.source_stopped = plan_.source_stopped();
   q.command.actor = plan_.actor();
   q.command.reason = Cut(absl::StrCat(plan_.verb(), " by the coordinator for ", plan_.actor(),
                                       plan_.reason().empty() ? "" : ": ", plan_.reason()),
@@ -207,7 +208,8 @@ Next PlanRun::Asking(v1::Step* step, const ClusterState& cluster, MonoTime now) 
   }
   // The switchover may be done already: the previous coordinator died after the answer, or the agent hangs.
   if (verb == AdminVerb::kSwitchover && HasNewLeader(plan_, cluster)) {
-    Finish(step, v1::STEP_STATE_DONE, absl::StrCat(cluster.leader->name, " is already the primary"));
+    Finish(step, v1::STEP_STATE_DONE,
+           absl::StrCat(cluster.leader->name, " is already the ", cluster.leader_word()));
     return {};
   }
   if (asking_) return {};
@@ -217,9 +219,8 @@ Next PlanRun::Asking(v1::Step* step, const ClusterState& cluster, MonoTime now) 
                      cluster.leader->name == step->member();
   if (plan_.verb() == MethodOf(AdminVerb::kRestart) && verb == AdminVerb::kRestart && leads &&
       step->member() != plan_.leader()) {
-    Fail(absl::StrCat(
-        step->member(),
-        " became the primary after the plan was made, so it was not restarted; request the restart again"));
+    Fail(absl::StrCat(step->member(), " became the ", cluster.leader_word(),
+                      " after the plan was made, so it was not restarted; request the restart again"));
     return {Next::Kind::kEnded, {}};
   }
   if (now - began_ > PatienceOf(verb)) {
@@ -262,10 +263,10 @@ void PlanRun::Answered(const absl::StatusOr<rpc::AdminAnswer>& answer, MonoTime 
   }
 }
 
-// True once the old primary has accepted writes, with no switchover pending, for kRollbackConfirmation.
+// True once the old leader has been open, with no switchover pending, for kRollbackConfirmation.
 bool PlanRun::RolledBack(const ClusterState& cluster, MonoTime now) {
   const Member* old = cluster.leader;
-  const bool back = old != nullptr && old->name == plan_.leader() && AcceptsWrites(*old) &&
+  const bool back = old != nullptr && old->name == plan_.leader() && HasOpened(*old) &&
                     old->agent->heard_at > answered_at_ && old->status()->pending_id().empty();
   if (!back) gone_since_ = MonoTime();
   if (back && gone_since_.is_past()) gone_since_ = now;
@@ -313,16 +314,18 @@ Next PlanRun::Waiting(v1::Step* step, const ClusterState& cluster, MonoTime now)
     case v1::STEP_KIND_WAIT_LEADER:
       if (HasNewLeader(plan_, cluster) ||
           (plan_.verb() == MethodOf(AdminVerb::kFailover) && cluster.leader != nullptr &&
-           cluster.epoch > plan_.epoch() && AcceptsWrites(*cluster.leader))) {
-        reached = absl::StrCat(cluster.leader->name, " is primary now, epoch ", cluster.epoch);
+           cluster.epoch > plan_.epoch() && HasOpened(*cluster.leader))) {
+        reached =
+            absl::StrCat(cluster.leader->name, " is ", cluster.leader_word(), " now, epoch ", cluster.epoch);
       } else if (RolledBack(cluster, now)) {
         const std::string why =
-            absl::StrCat(plan_.leader(), " is primary again: it was rolled back; `mainstay why ",
-                         plan_.leader(), "` shows the reason");
+            absl::StrCat(plan_.leader(), " is ", cluster.leader_word(),
+                         " again: it was rolled back; `mainstay why ", plan_.leader(), "` shows the reason");
         Finish(step, v1::STEP_STATE_ROLLED_BACK, why);
         return End(v1::STEP_STATE_ROLLED_BACK, why);
       } else {
-        missing = "no new primary accepts writes yet";
+        missing =
+            cluster.following ? "there is no new standby leader yet" : "no new primary accepts writes yet";
       }
       break;
     case v1::STEP_KIND_WAIT_MEMBER: {

@@ -58,11 +58,11 @@ bool TimeHasCome(v1::Plan* plan, const ClusterState& cluster, int64_t unix_ms) {
                             step == nullptr ? "" : step->message(), "); nothing was done: try again"));
   const std::string leader = cluster.leader_name();
   if (!leader.empty() && leader == plan->target())
-    return End(plan, v1::STEP_STATE_SKIPPED, absl::StrCat(leader, " is already the primary"));
+    return End(plan, v1::STEP_STATE_SKIPPED, absl::StrCat(leader, " is already the ", cluster.leader_word()));
   if (!leader.empty() && plan->target().empty() && leader != plan->leader())
-    return End(
-        plan, v1::STEP_STATE_SKIPPED,
-        absl::StrCat(leader, " is the primary now, but the switchover was scheduled from ", plan->leader()));
+    return End(plan, v1::STEP_STATE_SKIPPED,
+               absl::StrCat(leader, " is the ", cluster.leader_word(),
+                            " now, but the switchover was scheduled from ", plan->leader()));
   PlanRequest ask;
   if (!ParseMethod(plan->verb(), &ask.verb))
     return End(plan, v1::STEP_STATE_FAILED, absl::StrCat(plan->verb(), " is not known to this release"));

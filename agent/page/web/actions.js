@@ -18,7 +18,7 @@ export function allow(role) {
 // Actions on the whole cluster.
 export function clusterVerbs(reply, context) {
   if (right < 1) return [];
-  const {engine, leader, paused, members_up: up, members} = reply.summary;
+  const {engine, leader, paused, following, members_up: up, members} = reply.summary;
   const {hasPrimary} = describe(engine);
   const out = [];
   const add = (label, spec) => out.push({label, run: () => confirm({...spec, ...context, epoch: reply.summary.epoch})});
@@ -28,7 +28,7 @@ export function clusterVerbs(reply, context) {
   }
   if (hasPrimary && !leader && up > 0 && right > 1) add('Fail over', failover(''));
   add('Restart all', {verb: 'restart', title: 'Restart all databases, one after the other', button: 'Restart',
-    text: 'Replicas first, the primary last, after a switchover.', options: [['pending_only', 'Only those with settings that wait for a restart']]});
+    text: `Replicas first, the ${following ? 'standby leader' : 'primary'} last, after a switchover.`, options: [['pending_only', 'Only those with settings that wait for a restart']]});
   add('Reload', {verb: 'reload', title: 'Reload the configuration', button: 'Reload', text: 'Every member reads its files again. Nothing is restarted.'});
   if (!hasPrimary) return out;
   if (paused) add('Resume', {verb: 'resume', title: 'Resume automatic failover', button: 'Resume', text: 'A failed primary is replaced automatically again.'});
@@ -47,7 +47,7 @@ export function memberVerbs(m, context) {
   const epoch = Math.max(...context.members.map((o) => o.view.epoch));
   const add = (label, spec) => out.push({label, run: () => confirm({...spec, key: context.key, epoch})});
   if (!m.leads && context.leader && context.hasPrimary) {
-    add('Make it the primary', {verb: 'switchover', target: name, title: `Switch over to ${name}`, button: 'Switch over',
+    add(`Make it the ${context.word}`, {verb: 'switchover', target: name, title: `Switch over to ${name}`, button: 'Switch over',
       text: `No acknowledged write is lost. Connections to ${context.leader} will be closed.`});
   }
   if (!context.leader && context.hasPrimary && right > 1) add('Fail over to it', failover(name));

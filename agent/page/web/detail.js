@@ -66,7 +66,8 @@ function draw(reply) {
   say(badge.lastChild, HEALTH[s.health]);
   paused.hidden = !s.paused;
   const own = reply.statuses.find((o) => o.member === s.leader);
-  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members reachable`, own && describe(s.engine).hasPrimary ? durability(own.durability) : ''];
+  const told = [s.engine, `epoch ${s.epoch}`, `${s.members_up} of ${s.members} members reachable`,
+    s.following ? `follows ${s.source || 'a source'} and accepts no writes` : own && describe(s.engine).hasPrimary ? durability(own.durability) : ''];
   keyed(facts, told.filter(Boolean), (t) => t.replace(/\d+/g, '#'), () => h('span'), say);
   problem.hidden = !s.problem;
   mark(problem, `problem ${s.health}`);

@@ -64,7 +64,7 @@ export function select(key) {
 export function take(part, seen) {
   for (const c of part.clusters) {
     c.key = keyFor(c);
-    c.text = `${nameOf(c.key)} ${c.engine} ${c.problem} ${c.members.map((m) => m.name).join(' ')}`.toLowerCase();
+    c.text = `${nameOf(c.key)} ${c.engine} ${c.problem} ${c.follows ? `follows ${c.follows}` : ''} ${c.members.map((m) => m.name).join(' ')}`.toLowerCase();
     clusters.set(c.key, c);
     if (seen) seen.add(c.key);
   }
@@ -113,6 +113,7 @@ function drawCounts() {
 function lineOf(c) {
   if (c.plan) return 'A plan is under way';
   if (c.problem) return plain(c.problem);
+  if (c.follows) return `follows ${c.follows}${c.paused ? ', paused' : ''}`;
   const role = describe(c.engine).hasPrimary ? 'primary' : 'maintenance leader';
   return `${c.leader ? `${c.leader} is ${role}` : 'in service'}${c.paused ? ', paused' : ''}`;
 }

@@ -13,6 +13,12 @@ const longest = new Map();  // longest lease margin seen per primary: the bar's 
 
 const lsn = (n) => `${Math.floor(n / 2 ** 32).toString(16).toUpperCase()}/${(n % 2 ** 32).toString(16).toUpperCase()}`;
 
+function standbyLeaderState(source) {
+  if (source.handed_over) return ['has handed over to the source', false];
+  if (!source.streaming) return ['is not streaming from the source', false];
+  return [`streams from the source${source.lag_bytes === undefined ? '' : `, ${bytes(source.lag_bytes)} behind`}`, true];
+}
+
 // Returns the member's state as text, and whether that state is healthy.
 function stateOf(m) {
   const {view, status, leads} = m;
@@ -26,6 +32,7 @@ function stateOf(m) {
   if (db.activity) return [db.activity, true];
   if (db.verdict === 'hung') return ['its database hangs', false];
   if (db.state !== 'running') return [`its database is ${db.state === 'unknown' ? 'not known yet' : db.state}`, false];
+  if (view.role === 'standby_leader') return standbyLeaderState(status.source || {});
   if (leads) return [db.writable ? 'accepts writes' : 'does not accept writes', db.writable];
   return db.streaming_from ? [`streams from ${db.streaming_from}`, true] : ['is not streaming', false];
 }
@@ -70,7 +77,7 @@ function update(node, m, context) {
   const {view, leads} = m;
   const [top, state, link, more, lease, warn] = node.children;
   say(top.children[0], view.member);
-  say(top.children[1], leads ? (context.hasPrimary ? 'primary' : 'maintenance leader') : view.fenced ? 'fenced' : context.hasPrimary ? 'replica' : 'node');
+  say(top.children[1], leads ? (context.hasPrimary ? context.word : 'maintenance leader') : view.fenced ? 'fenced' : context.hasPrimary ? 'replica' : 'node');
   const [text, good] = stateOf(m);
   say(state, text);
   mark(state, good ? 'state' : 'state wrong');
@@ -114,17 +121,18 @@ const follower = () => h('div', {class: 'follower'}, h('div', {class: 'edge'}, h
 
 export function draw(reply, context) {
   const statuses = new Map(reply.statuses.map((s) => [s.member, s]));
-  const {leader, engine} = reply.summary;
+  const {leader, engine, following} = reply.summary;
   const members = reply.members.map((view) => ({view, status: statuses.get(view.member) || {}, leads: view.member === leader}));
   const own = (statuses.get(leader) || {}).durability;
-  const all = {...context, engine, hasPrimary: describe(engine).hasPrimary, sync: own ? own.sync_names : [], leader, members};
+  const all = {...context, engine, hasPrimary: describe(engine).hasPrimary, sync: own ? own.sync_names : [], leader, members, following,
+    word: following ? 'standby leader' : 'primary'};
   tree.hidden = !all.hasPrimary;
   peers.hidden = all.hasPrimary;
   const keyOf = (m) => m.view.member;
   if (!all.hasPrimary) return keyed(peers, members, keyOf, card, (node, m) => update(node, m, all));
   const leads = members.filter((m) => m.leads);
   const rest = members.filter((m) => !m.leads);
-  keyed(leaderSide, leads.length ? leads : [null], (m) => (m ? keyOf(m) : ' vacant'), (m) => (m ? card() : vacant()), (node, m) => m && update(node, m, all));
+  keyed(leaderSide, leads.length ? leads : [null], (m) => (m ? keyOf(m) : ` no ${all.word}`), (m) => (m ? card() : vacant(all)), (node, m) => m && update(node, m, all));
   keyed(followers, rest, keyOf, follower, (node, m) => {
     const [how, lag, kind] = edgeOf(m, all);
     mark(node.children[0], `edge ${kind}`);
@@ -135,5 +143,5 @@ export function draw(reply, context) {
   stub.hidden = followers.hidden = !rest.length;
 }
 
-const vacant = () => h('article', {class: 'member vacant'}, h('div', {class: 'top'}, h('b', {}, 'No primary')),
-  h('p', {class: 'more'}, 'Writes are blocked. The latest decisions below say why.'));
+const vacant = ({word, following}) => h('article', {class: 'member vacant'}, h('div', {class: 'top'}, h('b', {}, `No ${word}`)),
+  h('p', {class: 'more'}, `${following ? 'Nothing is received from the source' : 'Writes are blocked'}. The latest decisions below say why.`));

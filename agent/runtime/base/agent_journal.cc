@@ -22,6 +22,8 @@ const char* ToString(election::Role role) {
       return "primary";
     case election::Role::kFenced:
       return "fenced";
+    case election::Role::kStandbyLeader:
+      return "standby_leader";
   }
   return "?";
 }

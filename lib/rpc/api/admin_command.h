@@ -30,7 +30,9 @@ struct AdminCommand {
   std::string id;  // idempotency id: a repeated request gets the same answer and is executed once
   AdminVerb verb = AdminVerb::kPause;
   election::Name target;
-  bool accept_loss = false;  // kFailover; of RabbitMQ also kForget, kReinit
+  bool accept_loss = false;     // kFailover, kPromote, kDemote; of RabbitMQ also kForget, kReinit
+  bool source_stopped = false;  // kPromote
+  bool dry_run = false;         // kPromote, kDemote
   election::Durability durability = election::Durability::kGuarded;  // kSetDurability
   BrokerTask task = BrokerTask::kTopology;                           // kBroker
   std::string definitions;                                           // kBroker, kRestore: JSON

@@ -268,6 +268,17 @@ inline void AddTopic(const std::vector<std::string>& sentences, Topic topic, Top
   for (const std::string& sentence : sentences) topics->emplace(sentence, topic);
 }
 
+// The outside source (docs/MOVING.md), as this member's agent last saw it.
+struct SourceView {
+  std::string address;       // the one that answered, else all that are configured; "": none is configured
+  bool following = false;    // by the record: this cluster accepts no writes
+  bool handed_over = false;  // it was demoted, and the source has not been seen to accept writes since
+  election::SourceState state = election::SourceState::kUnreachable;
+  bool streaming = false;  // this member streams from it: only a standby leader does
+  std::optional<uint64_t>
+      lag_bytes;  // of this member behind it; absent: unknown, or the cluster does not follow
+};
+
 struct StatusView {
   uint64_t serial = 0;  // rises with each publication
   std::string cluster;
@@ -289,6 +300,7 @@ struct StatusView {
   std::optional<election::Pending> pending;
   std::vector<election::HistoryEntry> history;
   LossesView losses;
+  std::optional<SourceView> source;            // absent: none is configured, and the cluster does not follow
   std::shared_ptr<const BrokerView> broker;    // null: another engine
   std::shared_ptr<const ArchiveView> archive;  // null: this member does not archive now
   std::shared_ptr<const DumpView> dumps;       // null: this member has no part in dumps
@@ -303,6 +315,12 @@ struct StatusView {
   uint64_t disk_total = 0, disk_free = 0;  // bytes of the data's volume; 0: not known
   MonoTime started_at;                     // of the agent
 };
+
+// The roles of the lock's holder.
+inline bool IsLeader(election::Role role) {
+  return role == election::Role::kPrimary || role == election::Role::kStandbyLeader;
+}
+inline bool Follows(const StatusView& view) { return view.source && view.source->following; }
 
 inline void Warn(StatusView* view, Topic topic, std::string text) {
   view->topics.emplace(text, topic);

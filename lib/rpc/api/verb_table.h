@@ -22,6 +22,8 @@
   X(Unfence, UnfenceRequest)               \
   X(Forget, ForgetRequest)                 \
   X(SetDurability, SetDurabilityRequest)   \
+  X(Promote, PromoteRequest)               \
+  X(Demote, DemoteRequest)                 \
   X(Broker, BrokerRequest)                 \
   X(Backup, MakeBackupRequest)             \
   X(PrepareRestore, PrepareRestoreRequest) \
@@ -39,6 +41,8 @@
   X(Reinit, Reinitialize, ReinitializeRequest)            \
   X(Fence, Fence, CoordinatorFenceRequest)                \
   X(Unfence, Unfence, CoordinatorUnfenceRequest)          \
+  X(Promote, Promote, CoordinatorPromoteRequest)          \
+  X(Demote, Demote, CoordinatorDemoteRequest)             \
   X(Backup, Backup, BackupRequest)                        \
   X(PrepareRestore, Restore, RestoreRequest)
 
@@ -52,7 +56,7 @@ enum class AdminVerb : uint8_t { MAINSTAY_AGENT_VERBS(MAINSTAY_ENUMERATOR) };
 #undef MAINSTAY_ENUMERATOR
 
 struct VerbRow {
-  // What a request's target names. The first three go to the primary (RabbitMQ: the leader).
+  // What a request's target names. The first three go to the lock's holder.
   enum Target : uint8_t {
     kNoTarget,
     kNewPrimary,   // optional; the caller waits until it accepts writes
@@ -61,7 +65,7 @@ struct VerbRow {
     kMemberOrAll,  // likewise; without one, a coordinator asks every member
   };
   // Fields that the command line offers or the audit log records. verb_requests.h carries all fields.
-  enum Field : uint8_t {
+  enum Field : uint16_t {
     kLostWrites = 1,  // accept_loss, of acknowledged writes
     kLostQueues = 2,  // accept_loss, of RabbitMQ's queues
     kDurability = 4,
@@ -69,6 +73,8 @@ struct VerbRow {
     kTime = 16,
     kSchedule = 32,  // of a plan: at
     kRolling = 64,   // of a plan: in_place and pending_only
+    kDryRun = 128,   // the agent itself says whether it would refuse
+    kSourceStopped = 256,
   };
 
   bool GoesToMember() const { return target == kMember || target == kMemberOrAll; }
@@ -78,8 +84,9 @@ struct VerbRow {
   const char* name;  // in the audit log, metrics, messages and requests of the coordinator's page
   Role role;         // the weakest that may ask for it, of an agent or a coordinator
   Target target = kNoTarget;
-  uint8_t fields = 0;
+  uint16_t fields = 0;
   bool deletes_data = false;  // also without accept_loss
+  bool moves_writes = false;  // to or from the source: nobody can write between two such requests
   // `mainstay COMMAND [member]`. Null: `broker`, `backup` and `restore` have grammars of their own.
   const char* command = nullptr;
   const char* help = nullptr;

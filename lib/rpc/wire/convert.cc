@@ -129,6 +129,7 @@ absl::StatusOr<election::PeerReport> FromProto(const v1::PeerReport& in) {
   MAINSTAY_RETURN_IF_ERROR(CheckName(in.name(), "name"));
   MAINSTAY_RETURN_IF_ERROR(CheckEpoch(in.record_epoch(), "record_epoch"));
   MAINSTAY_RETURN_IF_ERROR(CheckEpoch(in.promised(), "promised"));
+  MAINSTAY_RETURN_IF_ERROR(CheckEpoch(in.site_since(), "site_since"));
   MAINSTAY_RETURN_IF_ERROR(CheckText(in.system_id(), "system_id", 64));
   election::PeerReport out;
   MAINSTAY_ASSIGN_OR_RETURN(out.self, FromProto(in.self(), "self"));
@@ -151,6 +152,7 @@ absl::StatusOr<election::PeerReport> FromProto(const v1::PeerReport& in) {
   out.lock_changed = in.lock_changed();
   out.take = in.take();
   out.node_silent = in.node_silent();
+  if (in.has_site_since()) out.site_since = in.site_since();
   out.to_replay = in.to_replay();
   return out;
 }
@@ -172,6 +174,7 @@ void ToProto(const election::PeerReport& in, const std::string& cluster, v1::Pee
   out->set_lock_changed(in.lock_changed);
   out->set_take(in.take);
   out->set_node_silent(in.node_silent);
+  if (in.site_since) out->set_site_since(*in.site_since);
   out->set_to_replay(in.to_replay);
 }
 
@@ -370,6 +373,8 @@ v1::Role ToProto(election::Role in) {
       return v1::ROLE_PRIMARY;
     case election::Role::kFenced:
       return v1::ROLE_FENCED;
+    case election::Role::kStandbyLeader:
+      return v1::ROLE_STANDBY_LEADER;
   }
   return v1::ROLE_UNSPECIFIED;
 }

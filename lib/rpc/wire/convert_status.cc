@@ -162,6 +162,29 @@ void ToProto(const BrokerView& in, v1::Broker* out) {
   for (const auto& d : in.drift) out->add_drift(d);
 }
 
+v1::SourceState ToProto(election::SourceState in) {
+  switch (in) {
+    case election::SourceState::kUnreachable:
+      return v1::SOURCE_STATE_UNREACHABLE;
+    case election::SourceState::kRefusing:
+      return v1::SOURCE_STATE_REFUSING;
+    case election::SourceState::kClosed:
+      return v1::SOURCE_STATE_CLOSED;
+    case election::SourceState::kWritable:
+      return v1::SOURCE_STATE_WRITABLE;
+  }
+  return v1::SOURCE_STATE_UNSPECIFIED;
+}
+
+void ToProto(const SourceView& in, v1::SourceStatus* out) {
+  out->set_address(in.address);
+  out->set_following(in.following);
+  out->set_handed_over(in.handed_over);
+  out->set_state(ToProto(in.state));
+  out->set_streaming(in.streaming);
+  if (in.lag_bytes) out->set_lag_bytes(*in.lag_bytes);
+}
+
 void SetTime(int64_t unix_ms, google::protobuf::Timestamp* out) {
   *out = TimeUtil::MillisecondsToTimestamp(unix_ms);
 }
@@ -235,6 +258,7 @@ void ToProto(const StatusView& in, MonoTime now, int64_t unix_ms, bool decisions
     if (h.unix_ms != 0) *entry->mutable_time() = TimeUtil::MillisecondsToTimestamp(h.unix_ms);
   }
   for (const LossView& l : in.losses.newest) ToProto(l, out->add_losses());
+  if (in.source) ToProto(*in.source, out->mutable_source());
   if (in.broker != nullptr) ToProto(*in.broker, out->mutable_broker());
   if (in.archive != nullptr) ToProto(*in.archive, out->mutable_archive());
   for (const BackupJobView& job : in.backup_jobs) {

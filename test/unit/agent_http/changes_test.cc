@@ -62,6 +62,13 @@ class ChangesTest : public ApiServersTest {
   const std::string state_dir_ = file_ + ".d";
 };
 
+TEST_F(ChangesTest, AStandbyLeaderIsTheLeader) {
+  api_.Publish([](StatusView& v) { v.role = election::Role::kStandbyLeader; });
+  EXPECT_EQ(Do("POST", "/reinitialize"), "503 I am the leader, can not reinitialize\n");
+  EXPECT_THAT(Do("POST", "/switchover", R"({"leader": "a", "candidate": "b"})"), StartsWith("200"));
+  EXPECT_THAT(Asked(), testing::ElementsAre("switchover:b"));
+}
+
 TEST_F(ChangesTest, NeedCredentials) {
   for (const auto& [method, path] :
        std::vector<std::pair<std::string, std::string>>{{"POST", "/switchover"},

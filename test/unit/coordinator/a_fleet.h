@@ -46,6 +46,20 @@ inline v1::Status Healthy(const std::string& cluster, const std::string& member,
   return s;
 }
 
+// The same in a cluster that follows a source.
+inline v1::Status Following(const std::string& cluster, const std::string& member, const std::string& leader,
+                            int64_t epoch) {
+  v1::Status s = Healthy(cluster, member, leader, epoch);
+  if (member == leader) s.set_role(v1::ROLE_STANDBY_LEADER);
+  s.mutable_database()->set_writable(false);
+  s.mutable_durability()->set_in_force(v1::DURABILITY_ASYNC);
+  s.mutable_durability()->set_sync_k(0);
+  s.mutable_source()->set_address("old:5432");
+  s.mutable_source()->set_following(true);
+  s.mutable_source()->set_streaming(member == leader);
+  return s;
+}
+
 using Edit = std::function<void(v1::Status*)>;
 inline void ReportStatus(Fleet* fleet, const v1::Status& status, MonoTime now, const Edit& edit = nullptr) {
   auto s = std::make_shared<v1::Status>(status);

@@ -54,7 +54,7 @@ TEST(Admin, EveryVerbArrivesAsItself) {
     EXPECT_GT(commands.back().deadline, BootClock().Now());
   }
   std::lock_guard lock(a.mu);
-  EXPECT_EQ(a.calls.size(), 24u);  // before and after each
+  EXPECT_EQ(a.calls.size(), 28u);  // before and after each
   EXPECT_TRUE(a.calls[0].started);
   EXPECT_FALSE(a.calls[1].started);
   EXPECT_EQ(a.calls[0].method, "/mainstay.v1.Agent/Switchover");
@@ -110,6 +110,16 @@ TEST(Admin, TheSameIdIsDoneOnce) {
   EXPECT_EQ(a.api.commands().size(), 1u);
   EXPECT_EQ(client.Call(Command(AdminVerb::kResume, "same-id-1"), {}, seconds(5)).status().code(),
             absl::StatusCode::kInvalidArgument);
+}
+
+TEST(Admin, ADryRunsAnswerIsNotTakenForThePromotions) {
+  Agent a("a");
+  AdminClient client(a.server->address());
+  AdminCommand command = Command(AdminVerb::kPromote, "same-id-1");
+  command.dry_run = true;
+  EXPECT_TRUE(client.Call(command, {}, seconds(5)).ok());
+  command.dry_run = false;
+  EXPECT_EQ(client.Call(command, {}, seconds(5)).status().code(), absl::StatusCode::kInvalidArgument);
 }
 
 TEST(Admin, ARefusalIsReplayedAndANewIdIsANewAttempt) {

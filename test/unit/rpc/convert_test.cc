@@ -26,6 +26,7 @@ election::PeerReport Report() {
   r.system_id = "73";
   r.position = {.lineage = 4, .offset = UINT64_MAX, .timeline = 3};
   r.to_replay = 9;
+  r.site_since = 3;
   r.record_age = std::chrono::milliseconds(1500);
   r.stream_age = std::chrono::milliseconds(20);
   return r;
@@ -48,6 +49,19 @@ TEST(Convert, AReportSurvives) {
   EXPECT_EQ(back->position, Report().position);
   EXPECT_EQ(back->self, Report().self);
   EXPECT_EQ(back->stream_age, Report().stream_age);
+}
+
+TEST(Convert, AnOlderAgentIsToldFromOneThatNeverFollowed) {
+  for (const std::optional<election::Epoch> since : {std::optional<election::Epoch>(), {0}}) {
+    election::PeerReport r = Report();
+    r.site_since = since;
+    v1::PeerReport there, arrived;
+    ToProto(r, "demo", &there);
+    ASSERT_TRUE(arrived.ParseFromString(there.SerializeAsString()));
+    EXPECT_EQ(FromProto(arrived)->site_since, since);
+    arrived.set_site_since(-1);
+    EXPECT_FALSE(FromProto(arrived).ok());
+  }
 }
 
 TEST(Convert, NeverSeenStaysNever) {
@@ -108,10 +122,11 @@ auto Fields(const election::Member& m) {
 }
 auto Fields(const election::PeerReport& r) {
   const auto& [name, self, record_epoch, promised, leads, db_running, empty, system_id, position, to_replay,
-               can_vote, record_age, stream_age, lock_changed, take, node_silent] = r;
-  return std::tuple_cat(Fields(self), Fields(position),
-                        std::tie(name, record_epoch, promised, leads, db_running, empty, system_id, to_replay,
-                                 can_vote, record_age, stream_age, lock_changed, take, node_silent));
+               can_vote, record_age, stream_age, lock_changed, take, node_silent, site_since] = r;
+  return std::tuple_cat(
+      Fields(self), Fields(position),
+      std::tie(name, record_epoch, promised, leads, db_running, empty, system_id, to_replay, can_vote,
+               record_age, stream_age, lock_changed, take, node_silent, site_since));
 }
 auto Fields(const election::FreezeAsked& a) {
   const auto& [ask, from, epoch, cause] = a;
