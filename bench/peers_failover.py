@@ -2,7 +2,7 @@
 """./dev bench --peers failover: failovers of PostgreSQL under Mainstay beside Patroni, in one run.
 
 Contenders, by turns: Mainstay with its default and its fast profile; the newest Patroni of PyPI, as
-delivered and with the shortest times that it takes. bench/patroni_set.py says how Patroni is set up. Three members each; the same
+delivered and with the shortest times that it takes. test/integration/patroni_set.py says how Patroni is set up. Three members each; the same
 writers (test/integration/workload.py: one row a transaction, they look for the primary as target_session_attrs=read-write does).
 
   kill         kill -9 of the primary's postmaster

@@ -56,6 +56,7 @@ class Checker {
     Addresses();
     CheckHttp(m_, add_);
     CheckBackup(m_, add_);
+    CheckSource(m_, add_);
     CheckVolumes(m_, add_);
     if (!m_.shared_settings().empty()) Absolute("shared_settings", m_.shared_settings(), "a file");
     if (!engine_.has_server) return;

@@ -35,6 +35,10 @@ MetricsConfig ConvertMetrics(const v1::Metrics& m);
 void CheckVolumes(const v1::AgentConfig& m, const AddProblem& add);
 VolumesConfig ConvertVolumes(const v1::AgentConfig& m);
 
+// And for the section source (source.cc).
+void CheckSource(const v1::AgentConfig& m, const AddProblem& add);
+engine::postgres::SourceOptions ConvertSource(const v1::AgentConfig& m);
+
 // Helpers of the check*.cc and section_*.cc files.
 Duration ToDuration(const google::protobuf::Duration& d);
 void CheckAbsolute(const std::string& path, const std::string& value, const std::string& what,

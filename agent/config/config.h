@@ -250,6 +250,7 @@ struct Config {
   RabbitmqConfig rabbitmq;
   BackupConfig backup;
   RestoreConfig restore;
+  engine::postgres::SourceOptions source;
 
   Duration probe_interval{};
   Duration probe_timeout{};

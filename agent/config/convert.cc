@@ -65,7 +65,8 @@ election::Settings ToSettings(const v1::AgentConfig& m) {
   s.takeover =
       e.takeover() == v1::Election::TAKEOVER_LEASE ? election::Takeover::kLease : election::Takeover::kQuorum;
   s.failsafe = e.failsafe();
-  s.bootstrap_resumes = !m.restore().cluster().empty();
+  s.has_source = !ConvertSource(m).addresses.empty();
+  s.bootstrap_resumes = s.has_source || !m.restore().cluster().empty();
   return s;
 }
 
@@ -143,6 +144,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.lock_path = m.election().path();
   c.kubernetes = ToKubernetes(m);
   c.volumes = ConvertVolumes(m);
+  c.source = ConvertSource(m);
   c.tls = ToTls(m);
   c.http = ToHttp(m);
   c.metrics = ConvertMetrics(m.metrics());

@@ -50,7 +50,8 @@ Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentSta
               {.report =
                    [this](election::DbReport report) {
                      const bool writes = report.writable && report.verdict == election::Verdict::kOk;
-                     if (writes || !report.streaming_from.empty()) extras_.failure = {};
+                     if (writes || !report.streaming_from.empty() || report.source.streaming)
+                       extras_.failure = {};
                      Handle(std::move(report));
                    },
                .done =
@@ -124,6 +125,7 @@ void Driver::SetResourceWarnings(std::vector<std::string> dangers, rpc::Topics t
 
 // Reports a repeatedly failing database operation in the status, in `mainstay why` and as a pod Event.
 void Driver::NoteOutcome(const election::EngineDone& done) {
+  if (done.op == election::EngineOp::kAskSource) return;  // the administrator gets its answer
   const std::string operation = ToString(done.op);
   if (!done.ok) {
     const int before = extras_.failure.operation == operation ? extras_.failure.times : 0;
@@ -140,7 +142,8 @@ void Driver::NoteOutcome(const election::EngineDone& done) {
     return;
   }
   const bool runs = done.op == election::EngineOp::kFollow || done.op == election::EngineOp::kPromote ||
-                    done.op == election::EngineOp::kReopen || done.op == election::EngineOp::kBootstrap;
+                    done.op == election::EngineOp::kReopen || done.op == election::EngineOp::kBootstrap ||
+                    done.op == election::EngineOp::kLeadStandbys;
   if (runs || extras_.failure.operation == operation) extras_.failure = {};
 }
 

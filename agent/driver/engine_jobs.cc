@@ -32,6 +32,12 @@ const char* ToString(EngineOp op) {
       return "checkpoint";
     case EngineOp::kRemember:
       return "remember";
+    case EngineOp::kLeadStandbys:
+      return "lead_standbys";
+    case EngineOp::kFollowSource:
+      return "follow_source";
+    case EngineOp::kAskSource:
+      return "ask_source";
   }
   return "?";
 }
@@ -41,7 +47,11 @@ Duration EngineDeadlines::Of(EngineOp op) const {
     case EngineOp::kBootstrap:
       return found;
     case EngineOp::kFollow:
+    case EngineOp::kLeadStandbys:
+    case EngineOp::kFollowSource:
       return follow;
+    case EngineOp::kAskSource:
+      return ask_source;
     case EngineOp::kFreeze:
       return freeze;
     case EngineOp::kPromote:
@@ -69,6 +79,8 @@ bool EngineRunner::ExpectsExit(const Job& job) {
   switch (job.op.op) {
     case EngineOp::kBootstrap:
     case EngineOp::kFollow:
+    case EngineOp::kLeadStandbys:
+    case EngineOp::kFollowSource:
     case EngineOp::kReopen:
     case EngineOp::kStop:
     case EngineOp::kKill:
@@ -78,6 +90,7 @@ bool EngineRunner::ExpectsExit(const Job& job) {
     case EngineOp::kSetSync:
     case EngineOp::kCheckpoint:
     case EngineOp::kRemember:
+    case EngineOp::kAskSource:
       return false;
   }
   return false;
@@ -90,6 +103,8 @@ bool EngineRunner::MayStart(const Job& job) {
   switch (job.op.op) {
     case EngineOp::kBootstrap:
     case EngineOp::kFollow:
+    case EngineOp::kLeadStandbys:
+    case EngineOp::kFollowSource:
     case EngineOp::kFreeze:
     case EngineOp::kPromote:
     case EngineOp::kReopen:
@@ -99,6 +114,7 @@ bool EngineRunner::MayStart(const Job& job) {
     case EngineOp::kKill:
     case EngineOp::kCheckpoint:
     case EngineOp::kRemember:
+    case EngineOp::kAskSource:
       return false;
   }
   return true;
@@ -152,7 +168,8 @@ void EngineRunner::ExecuteOp(engine::Engine* engine, const Job& job, Outcome* ou
   };
   switch (op.op) {
     case EngineOp::kBootstrap: {
-      absl::StatusOr<std::string> id = engine->Bootstrap(job.deadline);
+      absl::StatusOr<std::string> id =
+          op.site.following ? engine->CloneSource(op, job.deadline) : engine->Bootstrap(job.deadline);
       out->status = id.status();
       if (id.ok()) done.system_id = *std::move(id);
       break;
@@ -183,6 +200,15 @@ void EngineRunner::ExecuteOp(engine::Engine* engine, const Job& job, Outcome* ou
       break;
     case EngineOp::kRemember:
       out->status = engine->SavePersistentState(op.memory);
+      break;
+    case EngineOp::kLeadStandbys:
+      end(engine->LeadStandbys(op, job.deadline));
+      break;
+    case EngineOp::kFollowSource:
+      out->status = engine->FollowSource(op, &done.findings, job.deadline);
+      break;
+    case EngineOp::kAskSource:
+      out->status = engine->AskSource(op, &done.findings, job.deadline);
       break;
   }
   done.ok = out->status.ok();

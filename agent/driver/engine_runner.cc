@@ -78,8 +78,9 @@ void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
       return;
     }
     const EngineOp wanted = next_op_->op.op;
-    const bool patient =
-        wanted == EngineOp::kRemember || wanted == EngineOp::kSetSync || wanted == EngineOp::kCheckpoint;
+    const bool patient = wanted == EngineOp::kRemember || wanted == EngineOp::kSetSync ||
+                         wanted == EngineOp::kCheckpoint || wanted == EngineOp::kLeadStandbys ||
+                         wanted == EngineOp::kFollowSource;
     // Housekeeping never cancels an admin task such as a restart. It waits for the task, within a time limit.
     if (current_->kind == Kind::kTask && patient) return;
     if (current_->kind == Kind::kProbe) {
@@ -298,6 +299,10 @@ void EngineRunner::FinishedOp(const Job& job, EngineDone done) {
       }
       break;
     case EngineOp::kRemember:
+    case EngineOp::kAskSource:
+      break;
+    case EngineOp::kFollowSource:
+      if (job.op.discard) tracker_.Reset();  // its attempts must not hide a database that hangs
       break;
     default:
       tracker_.Reset();

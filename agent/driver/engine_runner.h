@@ -45,6 +45,7 @@ struct EngineDeadlines {
   Duration kill = std::chrono::seconds(2);
   Duration checkpoint = std::chrono::seconds(10);
   Duration remember = std::chrono::seconds(2);
+  Duration ask_source = std::chrono::seconds(16);
   Duration Of(election::EngineOp op) const;
 };
 

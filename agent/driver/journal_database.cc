@@ -32,8 +32,12 @@ const char* RoleAction(EngineOp op) {
       return "role.freeze";
     case EngineOp::kSetSync:
       return "database.sync";
+    case EngineOp::kLeadStandbys:
+      return "role.lead_standbys";
     case EngineOp::kCheckpoint:
     case EngineOp::kRemember:
+    case EngineOp::kFollowSource:
+    case EngineOp::kAskSource:
       return "";
   }
   return "";

@@ -29,6 +29,9 @@ std::vector<rpc::LossView> Losses::TakeNew() { return std::exchange(new_, {}); }
 void Losses::Observe(const election::State& state, MonoTime now, int64_t unix_ms) {
   if (state.view == nullptr || state.view->holder_name.empty()) return;
   const election::Record& r = *state.view;
+  // A cluster that follows acknowledges no writes, so its failovers lose none.
+  if (r.site.following) term_ = Term();
+  if (r.site.following) return;
   const bool was_cluster = std::exchange(has_cluster_, !r.cluster_id.empty());
   if (r.holder_name == state.set->self.name) {
     // It bootstraps in place of a cluster that it knew: the loss is of all members, so it names none.

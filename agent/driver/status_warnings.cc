@@ -94,6 +94,43 @@ std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime 
          (s.attempt.verdict.empty() ? std::string() : " No failover yet: " + s.attempt.verdict + ".");
 }
 
+// Only the holder says these, since only it streams from the source or accepts writes beside it.
+void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* v) {
+  using election::SourceState;
+  if (!v->source || s.phase != election::Phase::kPrimary) return;
+  const election::Site& site = SiteOf(s);
+  const election::SourceReport& source = s.db.source;
+  const bool answers = source.state == SourceState::kClosed || source.state == SourceState::kWritable;
+  if (!s.set->has_source) {
+    rpc::Warn(v, Topic::kWrites,
+              "This cluster follows a source, but source.address is not set. Set it again, or open the "
+              "cluster with "
+              "`mainstay promote --accept-loss`.");
+  } else if (!site.following && source.state == SourceState::kWritable) {
+    rpc::Warn(
+        v, Topic::kOther,
+        "This cluster and its source both accept writes, so their data drift apart. Stop the source, or run "
+        "`mainstay demote --accept-loss` on the site whose writes you give up.");
+  } else if (!site.following && !answers) {
+    rpc::Warn(v, Topic::kOther,
+              "The source cannot be asked (" + source.problem +
+                  "). If it is gone for good, remove the section source.");
+  } else if (site.following && source.site.successor == site.id && source.site.turn > site.turn) {
+    rpc::Warn(v, Topic::kWrites,
+              "No site accepts writes: the source has handed over. Run `mainstay promote` here, or `mainstay "
+              "demote` to hand back.");
+  } else if (v->source->handed_over && source.state != SourceState::kWritable) {
+    rpc::Warn(v, Topic::kWrites,
+              "This cluster has handed over, and has not seen the source accept writes since. Run `mainstay "
+              "promote` there.");
+  }
+  if (!s.set->has_source || !site.following || source.streaming) return;
+  const bool failed = extras.failure.operation == "follow_source";
+  rpc::Warn(v, Topic::kOther,
+            "This cluster does not stream from its source: " +
+                (failed ? extras.failure.detail : "if this lasts, see the database's log") + ".");
+}
+
 void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* v) {
   if (s.store_failures > 0) {
     rpc::Warn(v, Topic::kLock,
@@ -125,6 +162,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn(Topic::kMember,
          "A database operation of this agent hangs: check the database's log and its file system.");
   AddLockWarnings(s, extras, v);
+  AddSourceWarnings(s, extras, v);
   const bool bootstraps = BootstrapUnfinished(s);  // there is nothing to follow yet
   if (bootstraps && s.lead && !details.activity.empty())
     warn(Topic::kWrites, "There is no cluster yet: this member creates it (" + details.activity + ").");
@@ -132,7 +170,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn(Topic::kFailover, "Paused: automatic failover is off. Run `mainstay resume` to turn it on.");
   if (v->fenced)
     warn(Topic::kMember, "This member is fenced: its database stays stopped until `mainstay unfence`.");
-  if (v->durability.requested != v->durability.in_force && s.view != nullptr) {
+  if (v->durability.requested != v->durability.in_force && s.view != nullptr && !s.view->site.following) {
     warn(Topic::kFailover,
          std::string("Durability in force is ") + ToString(v->durability.in_force) + ", but " +
              ToString(v->durability.requested) +
@@ -150,7 +188,8 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   for (const std::string& peer : extras.peer_warnings) warn(Topic::kMember, peer);
   // One failed attempt to follow is part of every failover. One to open may be the reason why nobody leads.
   const bool follows = extras.failure.operation == "follow", explains = v->leader.empty() && !follows;
-  if (extras.failure.times > (explains ? 0 : 1) && !(follows && bootstraps))
+  if (extras.failure.times > (explains ? 0 : 1) && !(follows && bootstraps) &&
+      extras.failure.operation != "follow_source")
     warn(Topic::kMember, "On this member, " + Sentence(extras.failure) + ".");
   if (!extras.refused.empty()) warn(Topic::kSettings, extras.refused);
   for (const std::string& doubt : extras.doubts)

@@ -6,7 +6,7 @@ namespace mainstay::agent {
 
 // The record's base is the epoch of the promotion that began the holder's current timeline.
 Timelines::Pair Timelines::Current(const election::State& s) {
-  if (s.view == nullptr || s.view->base == 0 || s.db.timeline == 0) return {};
+  if (s.view == nullptr || s.view->base == 0 || s.db.timeline == 0 || s.view->site.following) return {};
   const bool leads = s.lead && s.open_epoch == s.view->epoch && s.db.writable;
   const bool follows = !s.db.streaming_from.empty() && s.db.streaming_from == s.view->holder_name &&
                        s.db.streaming_epoch == s.view->epoch;

@@ -79,7 +79,7 @@ rpc::MemberView Other(const State& s, const Name& name, MonoTime now) {
       continue;  // its report is too old to show a state
     }
     m.state = r.db_running ? election::DbState::kRunning : election::DbState::kStopped;
-    m.role = r.leads ? Role::kPrimary : Role::kReplica;
+    m.role = !r.leads ? Role::kReplica : SiteOf(s).following ? Role::kStandbyLeader : Role::kPrimary;
     if (r.empty) m.detail = "no data yet";
   }
   return m;
@@ -152,6 +152,22 @@ std::string FailoverObstacle(const State& s, const rpc::StatusView& v) {
   return eligible ? "" : "the replicas that stream have tags.no_failover";
 }
 
+std::optional<rpc::SourceView> Source(const State& s, const engine::Details& details) {
+  const election::Site& site = SiteOf(s);
+  if (!s.set->has_source && !site.following) return std::nullopt;
+  const election::SourceReport& source = s.db.source;
+  rpc::SourceView out{.address = details.source_address,
+                      .following = site.following,
+                      .handed_over = site.following && site.end != 0 && !site.successor.empty(),
+                      .state = source.state,
+                      .streaming = source.streaming};
+  // After a fork the positions are of two logs.
+  const bool same_log = source.streaming || !s.db.streaming_from.empty();
+  if (site.following && source.offset != 0 && same_log)
+    out.lag_bytes = source.offset - std::min(source.offset, s.db.offset - s.db.to_replay);
+  return out;
+}
+
 rpc::DatabaseView Database(const State& s, const engine::Details& details, const ViewExtras& extras) {
   rpc::DatabaseView db;
   db.state = s.db.state;
@@ -182,11 +198,14 @@ rpc::DatabaseView Database(const State& s, const engine::Details& details, const
 
 std::string Sentence(const OperationFailure& failure) {
   if (failure.times == 0) return "";
-  static const std::map<std::string, std::string> kWords = {{"found", "creating the cluster"},
-                                                            {"follow", "following the primary"},
-                                                            {"promote", "the promotion to primary"},
-                                                            {"reopen", "opening the database as primary"},
-                                                            {"freeze", "a freeze for a failover"}};
+  static const std::map<std::string, std::string> kWords = {
+      {"found", "creating the cluster"},
+      {"follow", "following the primary"},
+      {"follow_source", "following the source"},
+      {"lead_standbys", "running the database as the standby leader"},
+      {"promote", "the promotion to primary"},
+      {"reopen", "opening the database as primary"},
+      {"freeze", "a freeze for a failover"}};
   const auto word = kWords.find(failure.operation);
   const std::string times = failure.times == 1 ? "" : " " + std::to_string(failure.times) + " times";
   return (word == kWords.end() ? failure.operation : word->second) + " failed" + times + ": " +
@@ -230,6 +249,7 @@ rpc::StatusView BuildView(const State& s, const Journal& journal, const engine::
   v.fenced = s.memory.fenced;
   v.shim_connected = extras.shim.connected;
   v.losses = extras.losses;
+  v.source = Source(s, details);
   v.archive = extras.backups.archive;
   v.dumps = extras.backups.dumps;
   v.backup_jobs = extras.backups.jobs;
@@ -241,7 +261,8 @@ rpc::StatusView BuildView(const State& s, const Journal& journal, const engine::
   v.decisions.assign(journal.decisions().begin(), journal.decisions().end());
   v.started_at = extras.started_at;
   FillMembers(s, details, extras, now, &v);
-  if (v.role == Role::kPrimary) v.failover_obstacle = FailoverObstacle(s, v);
+  if (v.role == Role::kPrimary || v.role == Role::kStandbyLeader)
+    v.failover_obstacle = FailoverObstacle(s, v);
   FillWarnings(s, details, extras, now, &v);
   return v;
 }
@@ -262,6 +283,7 @@ std::string ViewKey(const State& s, const ViewExtras& extras, uint64_t decisions
       (extras.shim.connected ? 16 : 0) + (extras.engine_stuck ? 32 : 0) + (s.store_failures > 0 ? 64 : 0) +
       (s.view != nullptr && s.view->paused ? 128 : 0));
   add(decisions);
+  add(static_cast<uint64_t>(s.db.source.state) + (s.db.source.streaming ? 8 : 0));
   if (s.view != nullptr) {
     add(static_cast<uint64_t>(s.view->epoch));
     add(static_cast<uint64_t>(s.view->change));

@@ -56,6 +56,10 @@ rpc::StatusView BuildView(const election::State& state, const Journal& journal,
 // A fingerprint of the fields whose change must be published at once. Cheap: built after every step.
 std::string ViewKey(const election::State& state, const ViewExtras& extras, uint64_t decisions);
 
+inline const election::Site& SiteOf(const election::State& s) {
+  return s.view != nullptr ? s.view->site : s.memory.site;
+}
+
 }  // namespace mainstay::agent
 
 #endif  // MAINSTAY_AGENT_DRIVER_VIEW_H_

@@ -63,6 +63,7 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
   o.agent_role = p.agent_role;
   o.replication_role = p.replication_role;
   o.initdb = p.initdb;
+  o.source = config.source;
   o.inherit_archive = [data_dir = p.data_dir](engine::postgres::Connection* session, MonoTime deadline) {
     backup::PostgresPrimary leader(session);
     return backup::InheritSlot(data_dir, &leader, deadline);
@@ -95,7 +96,7 @@ absl::StatusOr<BuiltEngine> BuildPostgres(const Config& config, Outputs* outputs
 
 EngineDeadlines PostgresDeadlines(const Config& config) {
   const PostgresqlConfig& p = config.postgresql;
-  return {.found = p.start_timeout + (config.restore.cluster.empty() ? Duration::zero() : p.clone_timeout),
+  return {.found = p.start_timeout + (config.settings.bootstrap_resumes ? p.clone_timeout : Duration::zero()),
           .follow = p.clone_timeout + p.start_timeout,
           .reopen = p.start_timeout,
           .stop = p.stop_timeout + config.settings.fence};  // clean, then killed

@@ -91,6 +91,7 @@ struct Details {
   bool refuses_writes = false;        // primary: writes fail or wait; one of `problems` says why
   std::string server_certificate;     // the TLS certificate for clients, PEM; "" : none or unknown
   std::vector<std::string> risks;     // what the next failover would break
+  std::string source_address;         // the one that answered, else all that are configured
   uint64_t replay_offset = 0;
   uint64_t lost_bytes = 0;       // of all losses, as far as known
   uint64_t lost = 0;             // losses since the agent started
@@ -110,6 +111,10 @@ struct Details {
   std::vector<Replica> replicas;
   FormerTimelines former_timelines;  // the newest kMaxFormerTimelines
 };
+
+inline absl::Status NoSources() {
+  return absl::FailedPreconditionError("this engine cannot follow a source");
+}
 
 class Engine {
  public:
@@ -151,6 +156,23 @@ class Engine {
     static_cast<void>(prepared_by);
     static_cast<void>(deadline);
     return absl::FailedPreconditionError("this engine cannot be restored in place");
+  }
+
+  // For engines that can follow an outside source; see election::EngineOp. CloneSource is their kBootstrap then.
+  virtual absl::StatusOr<std::string> CloneSource(const election::EngineRequest& /*op*/,
+                                                  MonoTime /*deadline*/) {
+    return NoSources();
+  }
+  virtual absl::StatusOr<LogEnd> LeadStandbys(const election::EngineRequest& /*op*/, MonoTime /*deadline*/) {
+    return NoSources();
+  }
+  virtual absl::Status FollowSource(const election::EngineRequest& /*op*/,
+                                    election::SourceFindings* /*findings*/, MonoTime /*deadline*/) {
+    return NoSources();
+  }
+  virtual absl::Status AskSource(const election::EngineRequest& /*op*/,
+                                 election::SourceFindings* /*findings*/, MonoTime /*deadline*/) {
+    return NoSources();
   }
 
   // Called whenever the membership changes, for engines whose databases know each other only by address. Any

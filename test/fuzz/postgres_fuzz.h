@@ -14,6 +14,7 @@
 #include "lib/engine/postgres/datadir/progress.h"
 #include "lib/engine/postgres/sql/conninfo.h"
 #include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/site_text.h"
 #include "lib/engine/postgres/wal/controldata.h"
 #include "lib/engine/postgres/wal/history.h"
 #include "lib/engine/postgres/wal/lsn.h"
@@ -51,6 +52,8 @@ inline void FuzzNames(const std::string& text) {
     const auto name = StandbyName(*id);
     FuzzCheck(name.ok() && *name == text, "a standby name that was read is not the one written");
   }
+  if (const auto site = ParseSiteText(text); site.has_value())
+    FuzzCheck(ParseSiteText(SiteText(*site)) == site, "a site changed");
   if (const auto lsn = ParseLsn(text); lsn.has_value())
     FuzzCheck(ParseLsn(FormatLsn(*lsn)) == lsn, "a position changed");
   if (const auto at = ParseDatabaseAddress(text); at.ok())
@@ -128,6 +131,8 @@ inline void FuzzPostgres(const uint8_t* data, size_t size) {
       const auto half = ReadWalRecords(0, text.substr(0, limit), limit, 1 << 20);
       if (half.has_value()) FuzzCheck(half->end <= limit, "a record ends behind the limit");
       if (half.has_value() && all.has_value()) FuzzCheck(half->end <= all->end, "a longer log ends earlier");
+      if (IsShutdownCheckpoint(text))
+        FuzzCheck(!IsShutdownCheckpoint(text + "x"), "a record has two lengths");
       FuzzWalScan(text);
       break;
     }

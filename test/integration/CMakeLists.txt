@@ -25,6 +25,11 @@ mainstay_script_test(NAME integration_tour_rabbitmq COMMAND test_demo_rabbitmq.p
 mainstay_cluster_test(green 600 servers)
 # Redis: a restore to a time, across a failover, and in place.
 mainstay_cluster_test(redis_backup 280 servers)
+# A cluster follows an outside source: in from a plain PostgreSQL and back, and two sites that swap.
+mainstay_cluster_test(source 280 servers)
+mainstay_cluster_test(source_plain 900 long)
+mainstay_cluster_test(source_sites 900 long)
+mainstay_cluster_test(source_patroni 600 long)
 # Parts beside a real Redis, without an agent: metrics and Debian's redis_exporter; the Sentinel port and real clients.
 mainstay_cluster_test(redis_metrics 240 servers)
 mainstay_cluster_test(sentinel 290 servers)
@@ -70,6 +75,7 @@ mainstay_cluster_test(restore_in_place 600 long)
 mainstay_cluster_test(restore_timelines 600 long)
 mainstay_cluster_test(restore_volumes 900 long)
 mainstay_cluster_test(wal_dir 600 long)
+mainstay_cluster_test(check_source 900 long)
 mainstay_cluster_test(backup_verbs 900 long)
 mainstay_cluster_test(backup_audit 900 long)
 mainstay_cluster_test(drill 600 long)

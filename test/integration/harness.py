@@ -31,7 +31,7 @@ from workload import Load, Late, Session, compare
 
 PG_BIN = os.environ.get("MAINSTAY_PG_BIN", "/usr/lib/postgresql/15/bin")
 APP = "app"
-ADMIN = ("switchover", "failover", "pause", "resume", "restart", "reload", "reinit", "fence", "unfence", "forget", "durability")
+ADMIN = ("switchover", "failover", "pause", "resume", "restart", "reload", "reinit", "fence", "unfence", "forget", "durability", "promote", "demote")
 
 
 class Failure(AssertionError):

@@ -244,6 +244,14 @@ void AccountKeeper::RunNext(const std::vector<AccountStatement>& changes, const 
 }
 
 // Returns "" if the password needs no change. The password leaves this function only as a verifier.
+bool ReplacesPassword(const UserSpec& user, const std::string& verifier) {
+  if (user.password_file.empty() || verifier.empty()) return false;
+  // A file that cannot be read now may be there after the promotion.
+  const absl::StatusOr<std::string> password = ReadPassword(user.password_file);
+  return !password.ok() || (*password != verifier && !ScramMatches(verifier, *password) &&
+                            !Md5Matches(verifier, user.name, *password));
+}
+
 absl::StatusOr<std::string> AccountKeeper::NewVerifier(const UserSpec& user, const RoleFacts* facts) {
   if (user.password_file.empty()) return std::string();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, ReadPassword(user.password_file));

@@ -32,6 +32,9 @@
 
 namespace mainstay::engine::postgres {
 
+// Whether keeping `user` as configured would give a role with this verifier another password.
+bool ReplacesPassword(const UserSpec& user, const std::string& verifier);
+
 class AccountKeeper {
  public:
   // Options of a superuser's session with `database`.

@@ -90,8 +90,7 @@ absl::Status PostgresEngine::ForgetRecovery() const {
   return Remove(dir_.In(kRecoveryConf));
 }
 
-absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
-  BeginOperation();
+absl::Status PostgresEngine::CheckBlank(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
   if (!dir_.Empty())
     return absl::FailedPreconditionError(
@@ -103,7 +102,12 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   if (state.running()) MAINSTAY_RETURN_IF_ERROR(Kill(deadline));  // of an interrupted bootstrap
-  MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
+  return dir_.CheckUnused();
+}
+
+absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
+  BeginOperation();
+  MAINSTAY_RETURN_IF_ERROR(CheckBlank(deadline));
   MAINSTAY_RETURN_IF_ERROR(EnsurePasswords(options_));
   std::string recovery;
   if (options_.restore) {

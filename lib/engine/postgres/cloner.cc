@@ -136,8 +136,9 @@ absl::Status Cloner::RunBasebackup(const Target& target, const CopyPlan& plan, M
       leader_.Conninfo(target.member, absl::StrCat("mainstay_clone_", options_.member)));
   shim::ToolRequest request;
   request.tool = shim::Tool::kBasebackup;
-  request.args = {"-D", dir_.New(), "-d", conninfo, "-X", "stream",
-                  "-c", "fast",     "-P", "-w",     "-S", SlotName(options_.member)};
+  request.args = {"-D", dir_.New(), "-d", conninfo, "-X", "stream", "-c", "fast", "-P", "-w"};
+  if (const std::string slot = leader_.SlotFor(target); !slot.empty())
+    request.args.insert(request.args.end(), {"-S", slot});
   if (const uint64_t rate = guard_.Active().clone_rate_bytes; rate > 0) {
     request.args.push_back("-r");
     request.args.push_back(absl::StrCat(std::clamp<uint64_t>(rate >> 10, 32, 1048576), "k"));
@@ -173,11 +174,13 @@ absl::Status Cloner::CloneInto(Connection* session, const Target& target, const 
   }
   if (!plan.ok()) return AbortClone(plan.status());
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
-  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
   MAINSTAY_RETURN_IF_ERROR(RunBasebackup(target, *plan, deadline));
   // Write this member's identity and configuration first, so that the directory is complete after the swap.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.GenerateNonce(dir_.New()));
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
+  MAINSTAY_RETURN_IF_ERROR(ReplaceSourceConf(target, dir_.New()));
+  if (target.outside() && target.site.id.empty()) MAINSTAY_RETURN_IF_ERROR(DataDir::MarkUnopened(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + kFreshFile));

@@ -83,6 +83,7 @@ PostgresEngine::PostgresEngine(Options options)
                   [this] { DropSessions(); }),
       detacher_(instance_, control_, conf_),
       follower_(instance_, guard_, control_, conf_, wal_, leader_, slots_, postmaster_, detacher_),
+      source_(instance_, guard_, control_, conf_, wal_, leader_, postmaster_, detacher_, follower_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),

@@ -47,6 +47,7 @@
 #include "lib/engine/postgres/primary_client.h"
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/slots.h"
+#include "lib/engine/postgres/source_follower.h"
 #include "lib/engine/postgres/sql/commit_watch.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/sync_set.h"
@@ -84,6 +85,12 @@ class PostgresEngine : public Engine {
   absl::Status Restart(MonoTime deadline) override;
   absl::Status Reinit(MonoTime deadline) override;
   absl::Status FindRestored(const std::string& prepared_by, MonoTime deadline) override;
+  absl::StatusOr<std::string> CloneSource(const election::EngineRequest& op, MonoTime deadline) override;
+  absl::StatusOr<LogEnd> LeadStandbys(const election::EngineRequest& op, MonoTime deadline) override;
+  absl::Status FollowSource(const election::EngineRequest& op, election::SourceFindings* findings,
+                            MonoTime deadline) override;
+  absl::Status AskSource(const election::EngineRequest& op, election::SourceFindings* findings,
+                         MonoTime deadline) override;
   void Cancel() override;
   uint64_t Progress() const override { return board_.progress(); }
 
@@ -117,6 +124,10 @@ class PostgresEngine : public Engine {
   absl::Status KeepSlots(const std::vector<election::Member>& peers, bool drop_unknown, MonoTime deadline);
   void SettleAsPrimary(MonoTime deadline);
 
+  // source.cc
+  void LeadWithProbe(const Rows& self, election::DbReport* report, Details* details, MonoTime deadline);
+  absl::Status CheckSourceRisks(std::vector<std::string>* problems, MonoTime deadline);
+
   // clients.cc
   void SendClientsAway(bool streams, MonoTime deadline);
 
@@ -126,6 +137,7 @@ class PostgresEngine : public Engine {
   void KeepPasswords(MonoTime now);
 
   // bootstrap.cc
+  absl::Status CheckBlank(MonoTime deadline);
   absl::Status RunInitdb(MonoTime deadline);
   // At the first start of restored data.
   absl::Status RecoverFirst(const std::string& settings, MonoTime deadline);
@@ -206,6 +218,7 @@ class PostgresEngine : public Engine {
   Postmaster postmaster_;
   Detacher detacher_;
   Follower follower_;
+  SourceFollower source_;
 
   Connection probe_;                   // agent's role: the long-lived probe session
   bool health_query_pending_ = false;  // the query pending on probe_ is the health query
@@ -223,6 +236,7 @@ class PostgresEngine : public Engine {
     MonoTime next;
   };
   Settling settling_;
+  uint32_t restartpoint_timeline_ = 0;  // of a standby leader
   FormerPrimary former_primary_;
   FenceGuard fence_guard_;
   ShimStatus shim_status_;

@@ -96,6 +96,35 @@ void Follower::CountLost(const election::Name& leader, const Position& at, const
   board_.AddLoss(std::move(loss));
 }
 
+absl::StatusOr<Ancestry> Follower::Compare(Connection* session, const Target& target,
+                                           const PrimaryInfo& facts, Position* at, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(*at, wal_.OfStandby(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(at->timeline, wal_.TimelineAt(at->offset, deadline));
+  // Read the primary's position after ours, because ours grows while we stream from it.
+  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t end, PrimaryClient::End(session, deadline));
+  return comparer_.CompareLogs(session, target, facts, end, *at, deadline);
+}
+
+// A standby leader's log is not the last word: it may still get what this member has from the source, and its
+// timeline changes without a new epoch.
+absl::Status Follower::AwaitStandbyLeader(Connection* session, const Target& target, const PrimaryInfo& facts,
+                                          const Position& at, MonoTime deadline) {
+  if (!facts.in_recovery) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo now, leader_.Ask(session, target, deadline));
+  const bool behind = at.offset > facts.end && at.timeline >= facts.timeline;
+  if (!behind && now.timeline == facts.timeline) return absl::OkStatus();
+  return absl::UnavailableError(
+      absl::StrCat("the standby leader ", target.member.name,
+                   " has less of the source's WAL than this member, which waits for it"));
+}
+
+absl::Status Follower::Discard(Connection* session, const Target& target, const PrimaryInfo& facts,
+                               const Position& at, const Ancestry& ancestry, MonoTime deadline) {
+  if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
+  if (!LeftByRestore(facts.lineage, at.timeline)) CountLost(target.member.name, at, ancestry);
+  return Rejoin(session, target, facts, ancestry, deadline);
+}
+
 absl::Status Follower::FollowRunning(Connection* session, const Target& target, const PrimaryInfo& facts,
                                      MonoTime deadline) {
   const bool same = conf_.role_known() && conf_.role().leader == target.member.name &&
@@ -110,25 +139,18 @@ absl::Status Follower::FollowRunning(Connection* session, const Target& target, 
   Position at;
   Ancestry ancestry;
   for (int look = 1;; ++look) {
-    MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfStandby(deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(at.timeline, wal_.TimelineAt(at.offset, deadline));
-    // Read the primary's position after ours, because ours grows while we stream from it.
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                              session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
-    MAINSTAY_ASSIGN_OR_RETURN(ancestry,
-                              comparer_.CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(ancestry, Compare(session, target, facts, &at, deadline));
     // A standby still streaming from this primary may be exactly at the end of a removed segment: check
     // twice.
     if (!ancestry.log_gone || !same || look == 2) break;
     MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::seconds(2), deadline));
   }
-  if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
   if (!ancestry.ancestor) {
-    if (!LeftByRestore(facts.lineage, at.timeline)) CountLost(target.member.name, at, ancestry);
-    return Rejoin(session, target, facts, ancestry, deadline);
+    MAINSTAY_RETURN_IF_ERROR(AwaitStandbyLeader(session, target, facts, at, deadline));
+    return Discard(session, target, facts, at, ancestry, deadline);
   }
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.path() + kFreshFile));
-  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+  MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
   return Attach(target, deadline);
 }
 
@@ -137,7 +159,7 @@ absl::Status Follower::FollowStopped(Connection* session, const Target& target, 
   if (Exists(dir_.path() + kFreshFile)) {
     if (fresh_failures_ >= 2 || comparer_.StreamIsGone(session, facts, deadline))
       return Clone(session, target, facts, deadline);
-    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
     return StartAttached(target, deadline);
   }
   board_.SetActivity("starting to find the end of the local WAL");
@@ -164,14 +186,14 @@ absl::Status Follower::FollowClosed(Connection* session, const Target& target, c
   }
   MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OnDisk(control, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            session->Query("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const uint64_t end, PrimaryClient::End(session, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry,
-                            comparer_.CompareLogs(session, target, facts, rows.lsn(0, 0), at, deadline));
+                            comparer_.CompareLogs(session, target, facts, end, at, deadline));
+  if (!ancestry.ancestor) MAINSTAY_RETURN_IF_ERROR(AwaitStandbyLeader(session, target, facts, at, deadline));
   if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
   if (ancestry.ancestor) {
     MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
-    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
     return StartAttached(target, deadline);
   }
   if (!LeftByRestore(facts.lineage, at.timeline)) CountLost(target.member.name, at, ancestry);
@@ -195,7 +217,7 @@ absl::Status Follower::Foreign(const std::string& cluster_id) {
 absl::Status Follower::Follow(const election::Member& leader, election::Epoch epoch,
                               const std::string& cluster_id, MonoTime deadline) {
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
-  const Target target{leader, epoch, cluster_id};
+  Target target{leader, epoch, cluster_id};
   if (absl::Status usable = dir_.CheckData(); !usable.ok()) {
     last_target_ = target;  // for a reinit
     return usable;
@@ -208,6 +230,7 @@ absl::Status Follower::Follow(const election::Member& leader, election::Epoch ep
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(PrimaryInfo facts, leader_.Ask(session.get(), target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));
+  target.following = facts.in_recovery;
   // These data were bootstrapped here but never opened, and another member created the real cluster. They
   // hold nothing.
   const bool stray = dir_.Unopened() && dir_.SystemId().value_or("") != facts.system_id;

@@ -52,9 +52,20 @@ class Follower {
   // With each probe that finds it streaming: ends the backoff between clones, and removes former data.
   void Streaming(MonoTime deadline);
 
+  // The steps of Follow, for SourceFollower. All but the last need a running standby.
+  absl::StatusOr<Ancestry> Compare(Connection* session, const Target& target, const PrimaryInfo& facts,
+                                   Position* at, MonoTime deadline);
+  absl::Status Attach(const Target& target, MonoTime deadline);
+  // Rewinds or clones data that are no ancestor of the target's.
+  absl::Status Discard(Connection* session, const Target& target, const PrimaryInfo& facts,
+                       const Position& at, const Ancestry& ancestry, MonoTime deadline);
+  absl::Status CloneOnly(Connection* session, const Target& target, const PrimaryInfo& facts,
+                         MonoTime deadline);
+
  private:
   // follower.cc
-  absl::Status Attach(const Target& target, MonoTime deadline);
+  absl::Status AwaitStandbyLeader(Connection* session, const Target& target, const PrimaryInfo& facts,
+                                  const Position& at, MonoTime deadline);
   absl::Status StartAttached(const Target& target, MonoTime deadline);
   void CountLost(const election::Name& leader, const Position& at, const Ancestry& ancestry);
   absl::Status FollowRunning(Connection* session, const Target& target, const PrimaryInfo& facts,

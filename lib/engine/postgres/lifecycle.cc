@@ -88,9 +88,15 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
 absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   BeginOperation();
   board_.SetActivity("stopping");
+  conf_.LoadRole();
+  // If this fails, the successor is found as after a crash.
+  const absl::StatusOr<Position> drained =
+      conf_.role().leads_standbys() ? source_.Drain(std::min(deadline, BootClock().Now() + seconds(3)))
+                                    : absl::UnavailableError("no standby leader");
   const absl::Status status = postmaster_.StopClean(deadline);
   board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(status);
+  if (drained.ok() && drained->in_recovery) return LogEnd{drained->offset, drained->timeline, true};
   // The stop has succeeded even if the end of WAL stays unknown. Wait only 1 s: a shim that exited with its
   // database does not come back, and a switchover is waiting.
   const auto end = wal_.EndOfStopped(BootClock().Now() + seconds(1));
@@ -131,6 +137,7 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
   op.sync = before.names;
   op.peers = peers_.members;
   MAINSTAY_ASSIGN_OR_RETURN(op.memory, LoadPersistentState());
+  op.site = op.memory.site;
   return Reopen(op, deadline).status();
 }
 

@@ -133,6 +133,21 @@ bool LogMatcher::RecordBetween(uint32_t timeline, uint64_t from, uint64_t end) c
   return next.has_value() && *next <= end;
 }
 
+bool LogMatcher::EndsWithShutdown(uint32_t timeline, uint64_t end, uint32_t length) const {
+  const size_t aligned = (size_t{length} + 7) / 8 * 8;
+  std::string record;
+  for (uint64_t to = end; record.size() < aligned && to > 0;) {
+    const uint64_t page = (to - 1) / kWalPage * kWalPage;
+    const uint64_t first = page + PageHeader(page, segment_);
+    const auto bytes =
+        to > first ? Read(timeline, std::max(first, to - (aligned - record.size())), to) : std::string();
+    if (!bytes.ok()) return false;
+    record.insert(0, *bytes);
+    to = page;
+  }
+  return record.size() == aligned && IsShutdownCheckpoint(absl::string_view(record).substr(0, length));
+}
+
 bool LogMatcher::ClientWritesBetween(uint32_t timeline, uint64_t from, uint64_t end) const {
   if (end - from > kMaxDiscarded) return true;
   WalScan scan(segment_, UINT64_MAX, INT64_MAX);

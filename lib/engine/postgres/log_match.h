@@ -42,6 +42,8 @@ class LogMatcher {
   // May a client miss something if the local WAL from `from` to `end` is discarded? True also if that cannot
   // be read, or is too long to read.
   bool ClientWritesBetween(uint32_t timeline, uint64_t from, uint64_t end) const;
+  // Is the last local record before `end` a shutdown checkpoint? Such a record has `length` bytes.
+  bool EndsWithShutdown(uint32_t timeline, uint64_t end, uint32_t length) const;
 
  private:
   std::string PathOf(uint32_t timeline, uint64_t position) const;  // "" when there is none

@@ -7,11 +7,14 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "lib/base/file.h"
+#include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/sql/conninfo.h"
 #include "lib/engine/postgres/sql/names.h"
 #include "lib/engine/postgres/sql/session_options.h"
+#include "lib/engine/postgres/sql/site_text.h"
 #include "lib/engine/postgres/sql/traits.h"
 #include "lib/engine/postgres/wal/lsn.h"
 
@@ -26,22 +29,25 @@ constexpr char kFacts[] =
     " (SELECT timeline_id FROM pg_catalog.pg_control_checkpoint()), "
     "pg_catalog.current_setting('mainstay.epoch', true),"
     " pg_catalog.current_setting('mainstay.member', true),"
-    " (SELECT setting FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) 'wal_segment_size')";
+    " (SELECT setting FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) 'wal_segment_size'),"
+    " pg_catalog.current_setting('mainstay.site', true)";
+
+std::string SourceCaPath(const Options& options) { return options.data_dir + ".mainstay.source-ca"; }
 
 }  // namespace
 
 PrimaryClient::PrimaryClient(const Instance& instance)
     : options_(instance.options), canceller_(instance.canceller), board_(instance.board) {}
 
-absl::StatusOr<ConnectOptions> PrimaryClient::OptionsFor(const election::Member& leader) const {
-  MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseDatabaseAddress(leader.db_address));
-  return ConnectOptions{
+absl::StatusOr<ConnectOptions> ReplicationLogin(const Options& options, const election::Member& server) {
+  MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseDatabaseAddress(server.db_address));
+  ConnectOptions out = {
       {"host", at.host},
       {"port", std::to_string(at.port)},
       {"dbname", "postgres"},
-      {"user", options_.replication_role},
-      {"passfile", options_.password_file},
-      {"application_name", absl::StrCat("mainstay_", options_.member)},
+      {"user", options.replication_role},
+      {"passfile", options.password_file},
+      {"application_name", absl::StrCat("mainstay_", options.member)},
       {"gssencmode", "disable"},
       {"client_encoding", "UTF8"},
       {"tcp_user_timeout", "5000"},
@@ -50,6 +56,28 @@ absl::StatusOr<ConnectOptions> PrimaryClient::OptionsFor(const election::Member&
       {"options",
        absl::StrCat(SessionOptions(kOldestMajor), " -c statement_timeout=10000 -c lock_timeout=1000")},
   };
+  if (server.name != kTheSource) return out;
+  out.emplace_back("sslmode", options.source.sslmode);
+  if (!options.source.ca.empty()) out.emplace_back("sslrootcert", options.source.ca);
+  return out;
+}
+
+absl::Status CopySourceCa(const Options& options) {
+  if (options.source.ca.empty()) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadMountedFile(options.source.ca, kMaxConfBytes));
+  if (ReadFile(SourceCaPath(options), kMaxConfBytes).value_or("") == text) return absl::OkStatus();
+  return AtomicWriteFile(SourceCaPath(options), text, {.mode = 0600});
+}
+
+// The source's archive_command would write into the source's archive.
+absl::Status ReplaceSourceConf(const Target& target, const std::string& dir) {
+  if (!target.outside()) return absl::OkStatus();
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(dir + "/postgresql.auto.conf", "", {.mode = 0600}));
+  return AtomicWriteFile(dir + "/postgresql.conf", target.own_conf, {.mode = 0600});
+}
+
+absl::StatusOr<ConnectOptions> PrimaryClient::OptionsFor(const election::Member& leader) const {
+  return ReplicationLogin(options_, leader);
 }
 
 absl::StatusOr<std::unique_ptr<Connection>> PrimaryClient::Connect(const election::Member& leader,
@@ -81,25 +109,56 @@ absl::StatusOr<PrimaryInfo> PrimaryClient::Ask(Connection* session, const Target
                      ", the cluster has ", target.cluster_id,
                      ": it is of another cluster; correct the address of ", name));
   }
-  if (const std::string member = rows.text(0, 6); !member.empty() && member != name) {
+  if (const std::string member = rows.text(0, 6); !member.empty() && member != name && !target.outside()) {
     return absl::FailedPreconditionError(
         absl::StrCat("the database at ", target.member.db_address, " is that of member ", member, ", not of ",
                      name, ": two members have the same address; give each its own"));
   }
-  if (rows.truth(0, 1))
+  facts.in_recovery = rows.truth(0, 1);
+  const bool leads_standbys = ParseSiteText(rows.text(0, 8)).value_or(election::Site{}).following;
+  if (facts.in_recovery && !leads_standbys && !target.outside())
     return absl::UnavailableError(
         absl::StrCat("the primary ", name, " is in recovery: it is not open yet, or no longer"));
   int64_t epoch = 0;
-  if (absl::SimpleAtoi(rows.text(0, 5), &epoch) && epoch != target.epoch) {
+  if (absl::SimpleAtoi(rows.text(0, 5), &epoch) && epoch != target.epoch && !target.outside()) {
     return absl::UnavailableError(
         absl::StrCat("the primary ", name, " is open under epoch ", epoch, ", not ", target.epoch));
   }
   facts.end = rows.lsn(0, 2);
   facts.timeline = TimelineOfWalFile(rows.text(0, 3)).value_or(0);
+  if (facts.in_recovery) MAINSTAY_RETURN_IF_ERROR(Identify(target.member, &facts, deadline));
   facts.checkpoint_timeline = static_cast<uint32_t>(rows.number(0, 4));
   facts.wal_segment = static_cast<uint64_t>(std::max<int64_t>(rows.number(0, 7), 1 << 20));
   MAINSTAY_ASSIGN_OR_RETURN(facts.lineage, LeaderLineage(session, facts.timeline, deadline));
   return facts;
+}
+
+// Only a walsender tells the timeline of a standby that may not be streaming.
+absl::Status PrimaryClient::Identify(const election::Member& standby, PrimaryInfo* facts, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(ConnectOptions options, OptionsFor(standby));
+  options.emplace_back("replication", "database");
+  deadline = std::min(deadline, BootClock().Now() + options_.connect_timeout);
+  Connection sender(&canceller_);
+  MAINSTAY_RETURN_IF_ERROR(sender.Connect(options, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, sender.Query("IDENTIFY_SYSTEM", {}, deadline));
+  facts->timeline = static_cast<uint32_t>(rows.number(0, 1));
+  facts->end = rows.lsn(0, 2);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> PrimaryClient::End(Connection* session, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows,
+      session->Query("SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN"
+                     " GREATEST(pg_catalog.pg_last_wal_receive_lsn(), pg_catalog.pg_last_wal_replay_lsn())"
+                     " ELSE pg_catalog.pg_current_wal_flush_lsn() END",
+                     {}, deadline));
+  return rows.lsn(0, 0);
+}
+
+std::string PrimaryClient::SlotFor(const Target& target) const {
+  if (!target.outside()) return SlotName(options_.member);
+  return target.site.id.empty() ? "" : SourceSlotName(target.site);
 }
 
 absl::StatusOr<Lineage> PrimaryClient::LeaderLineage(Connection* session, uint32_t timeline,
@@ -130,8 +189,18 @@ absl::Status PrimaryClient::AwaitCheckpoint(Connection* session, const Target& t
 }
 
 // Creates the slot before anything is copied, so that the primary retains the WAL. A lost slot is recreated.
-absl::Status PrimaryClient::EnsureSlot(Connection* session, MonoTime deadline) {
-  const std::string slot = SlotName(options_.member);
+absl::Status PrimaryClient::EnsureSlot(Connection* session, const Target& target, MonoTime deadline) {
+  const std::string slot = SlotFor(target);
+  if (slot.empty()) return absl::OkStatus();
+  if (target.outside()) {
+    // The members share it, and the source may take a minute to notice that the last standby leader has died.
+    MAINSTAY_RETURN_IF_ERROR(
+        session
+            ->Query("SELECT pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots"
+                    " WHERE slot_name OPERATOR(pg_catalog.=) $1 AND active",
+                    {slot}, deadline)
+            .status());
+  }
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
       session->Query(
@@ -155,19 +224,29 @@ absl::Status PrimaryClient::EnsureSlot(Connection* session, MonoTime deadline) {
 absl::StatusOr<std::string> PrimaryClient::Conninfo(const election::Member& leader,
                                                     const std::string& application_name) const {
   MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseDatabaseAddress(leader.db_address));
+  std::string tls;
+  if (leader.name == kTheSource) tls = absl::StrCat(" sslmode=", options_.source.sslmode);
+  if (leader.name == kTheSource && !options_.source.ca.empty())
+    absl::StrAppend(&tls, " sslrootcert=", QuoteConninfo(SourceCaPath(options_)));
   return absl::StrCat("host=", QuoteConninfo(at.host), " port=", at.port,
                       " user=", QuoteConninfo(options_.replication_role),
                       " application_name=", QuoteConninfo(application_name),
                       " connect_timeout=3 keepalives_idle=5 keepalives_interval=2 keepalives_count=3 "
-                      "tcp_user_timeout=5000 gssencmode=disable");
+                      "tcp_user_timeout=5000 gssencmode=disable",
+                      tls);
 }
 
 absl::StatusOr<RoleState> PrimaryClient::RoleFor(const Target& target, const std::string& nonce) const {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string name, StandbyName({options_.member, nonce, target.epoch}));
   RoleState role = StandbyRole(target.epoch);
+  role.following = target.following || target.outside();
+  role.site = SiteText(target.site);
+  role.primary_slot = SlotFor(target);
+  if (role.primary_slot.empty()) return role;
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::string name,
+      target.outside() ? role.primary_slot : StandbyName({options_.member, nonce, target.epoch}));
   MAINSTAY_ASSIGN_OR_RETURN(role.primary_conninfo, Conninfo(target.member, name));
   absl::StrAppend(&role.primary_conninfo, " passfile=", QuoteConninfo(options_.password_file));
-  role.primary_slot = SlotName(options_.member);
   role.leader = target.member.name;
   return role;
 }

@@ -31,14 +31,30 @@ struct PrimaryInfo {
   uint64_t end = 0;
   uint64_t wal_segment = 16 << 20;  // bytes per WAL segment
   Lineage lineage;
+  bool in_recovery = false;  // a standby leader, or a source that is a replica
 };
+
+// The member's name in a Target that is the outside source. No member can have it.
+inline constexpr char kTheSource[] = "the source";
 
 struct Target {  // the primary to follow
   election::Member member;
   election::Epoch epoch = 0;
   std::string cluster_id;
-  std::string why;  // why the data are cloned again, for messages
+  std::string why;         // why the data are cloned again, for messages
+  bool following = false;  // it is a standby leader
+  // Of the source:
+  election::Site site;   // this cluster's; without an id, for its first copy
+  std::string own_conf;  // the postgresql.conf that replaces the source's in a copy
+
+  bool outside() const { return member.name == kTheSource; }
 };
+
+absl::StatusOr<ConnectOptions> ReplicationLogin(const Options& options, const election::Member& server);
+// The server and its tools read source.ca from a copy beside the data, which the shim allows.
+absl::Status CopySourceCa(const Options& options);
+// Call after the source's files were copied into `dir`. Does nothing for another target.
+absl::Status ReplaceSourceConf(const Target& target, const std::string& dir);
 
 class PrimaryClient {
  public:
@@ -50,7 +66,9 @@ class PrimaryClient {
   // Waits until the primary's last checkpoint is on its current timeline; refreshes `facts`.
   absl::Status AwaitCheckpoint(Connection* session, const Target& target, PrimaryInfo* facts,
                                MonoTime deadline);
-  absl::Status EnsureSlot(Connection* session, MonoTime deadline);
+  static absl::StatusOr<uint64_t> End(Connection* session, MonoTime deadline);
+  std::string SlotFor(const Target& target) const;  // "": none
+  absl::Status EnsureSlot(Connection* session, const Target& target, MonoTime deadline);
 
   absl::StatusOr<ConnectOptions> OptionsFor(const election::Member& leader) const;
   absl::StatusOr<std::string> Conninfo(const election::Member& leader,
@@ -59,6 +77,7 @@ class PrimaryClient {
   absl::StatusOr<RoleState> RoleFor(const Target& target, const std::string& nonce) const;
 
  private:
+  absl::Status Identify(const election::Member& standby, PrimaryInfo* facts, MonoTime deadline);
   static absl::StatusOr<Lineage> LeaderLineage(Connection* session, uint32_t timeline, MonoTime deadline);
 
   const Options& options_;

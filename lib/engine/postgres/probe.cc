@@ -194,7 +194,8 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
     ReadStandby(*rows, report, &details);
     slots_.Copy(*report, details.replay_offset, deadline);
     details.restart_for = slots_.copies().WantsRestart();
-    SendClientsAway(!report->streaming_from.empty(), deadline);
+    if (conf_.role().leads_standbys()) LeadWithProbe(*rows, report, &details, deadline);
+    SendClientsAway(!report->streaming_from.empty() || report->source.streaming, deadline);
   } else {
     ReadPrimary(*rows, report, &details);
     CountStandbys(ReadReplicas(*rows, false, deadline, &details), report);
@@ -215,7 +216,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   board_.SetDetails(std::move(details));
   PublishObstacles(report->writable);
   sync_.Guard(rows->text(0, kSyncNames));
-  if (!report->streaming_from.empty()) follower_.Streaming(deadline);
+  if (!report->streaming_from.empty() || report->source.streaming) follower_.Streaming(deadline);
   KeepAccounts(*report, deadline);
   conf_.KeepSummaries(*report, deadline);
   CheckRisks(deadline);
@@ -237,6 +238,7 @@ DbReport PostgresEngine::Probe(MonoTime deadline) {
   } else {
     ProbeRunning(*state, deadline, &report);
   }
+  source_.Report(&report);
   return report;
 }
 

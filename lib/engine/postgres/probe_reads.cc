@@ -44,6 +44,7 @@ void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* de
   if (!rows.null(0, kStreamAgeMs))
     report->stream_at = BootClock().Now() - milliseconds(std::max<int64_t>(rows.number(0, kStreamAgeMs), 0));
   if (rows.text(0, kStreamStatus) != "streaming") return;
+  report->source.streaming = conf_.role().leader == kTheSource;
   // The stream's application_name gives the epoch of the connection itself, whatever the files say by now.
   const auto id = ParseStandbyName(ConninfoValue(rows.text(0, kStreamConninfo), "application_name"));
   int64_t epoch = 0;
@@ -69,6 +70,7 @@ absl::StatusOr<Rows> PostgresEngine::ReadReplicas(const Rows& self, bool as_supe
                                  rows->lsn(i, 4),
                                  rows->text(i, 5) == "quorum" || rows->text(i, 5) == "sync"});
   }
+  if (self.truth(0, kIsStandby)) return rows;
   commits_wait_ = commits_.Observe({self.text(0, kSyncNames), self.lsn(0, kFlush), remote_apply_},
                                    details->replicas, BootClock().Now());
   return rows;

@@ -7,6 +7,7 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/site_text.h"
 #include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
@@ -83,6 +84,7 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   role.epoch = op.epoch;
   role.primary = true;
   role.names = op.sync;
+  role.site = SiteText(op.site);
   MAINSTAY_ASSIGN_OR_RETURN(role.sync, SyncNamesValue(op.sync, op.peers, op.epoch));
   MAINSTAY_ASSIGN_OR_RETURN(const Position before, wal_.OfStandby(deadline));
   if (!before.in_recovery) {

@@ -46,7 +46,7 @@ absl::Status Follower::Rewind(Connection* session, const Target& target, Primary
     board_.SetActivity("");
     if (status.ok()) {
       Log(LogLevel::kInfo, "postgres", "rewound", {{"leader", target.member.name}, {"attempt", attempt}});
-      MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, deadline));
+      MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
       return StartAttached(target, deadline);
     }
     if (absl::IsCancelled(status) || absl::IsDeadlineExceeded(status)) return status;
@@ -100,10 +100,15 @@ absl::Status Follower::RunAudited(const char* action, const Target& target,
   return news.status;
 }
 
+absl::Status Follower::CloneOnly(Connection* session, const Target& target, const PrimaryInfo& facts,
+                                 MonoTime deadline) {
+  return RunAudited("database.clone", target,
+                    [&] { return cloner_.CloneInto(session, target, facts, deadline); });
+}
+
 absl::Status Follower::Clone(Connection* session, const Target& target, const PrimaryInfo& facts,
                              MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(RunAudited("database.clone", target,
-                                      [&] { return cloner_.CloneInto(session, target, facts, deadline); }));
+  MAINSTAY_RETURN_IF_ERROR(CloneOnly(session, target, facts, deadline));
   fresh_failures_ = 0;
   return StartAttached(target, deadline);
 }

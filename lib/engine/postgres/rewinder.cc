@@ -83,6 +83,7 @@ absl::Status Rewinder::RewindOnce(const Target& target, bool* touched, MonoTime 
   // pg_rewind copied the primary's files over ours: rewrite identity and role before the data count as
   // usable.
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.path() + kFreshFile));
+  MAINSTAY_RETURN_IF_ERROR(ReplaceSourceConf(target, dir_.path()));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.path(), StandbyRole(target.epoch)));
   MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir_.path()).status());
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));

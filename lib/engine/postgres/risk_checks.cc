@@ -166,7 +166,7 @@ absl::Status PostgresEngine::CheckLeftovers(std::vector<std::string>* problems, 
 // md5 passwords come from dumps of PostgreSQL 13 and older. No warning if postgresql.hba allows other
 // authentication methods over the network: that is deliberate.
 absl::Status PostgresEngine::CheckOldPasswords(std::vector<std::string>* problems, MonoTime deadline) {
-  if (!conf_.role().primary) return absl::OkStatus();
+  if (!conf_.role().primary && !conf_.role().leads_standbys()) return absl::OkStatus();
   for (const std::string& line : guard_.Active().hba) {
     if (absl::StartsWith(line, "host") && !absl::StrContains(line, "scram-sha-256") &&
         !absl::StrContains(line, "reject"))
@@ -248,7 +248,8 @@ void PostgresEngine::CheckRisks(MonoTime deadline) {
       &Self::CheckOldPasswords,     &Self::CheckOverrides,
       &Self::CheckOwnFiles,         &Self::CheckDatabasesOpen,
       &Self::CheckSessionLibraries, &Self::CheckTls,
-      &Self::CheckServesClients,    &Self::CheckChecksums};
+      &Self::CheckServesClients,    &Self::CheckChecksums,
+      &Self::CheckSourceRisks};
   risks_by_check_.resize(std::size(kChecks));
   std::vector<std::string> found;
   absl::Status checked;

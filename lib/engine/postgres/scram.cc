@@ -66,6 +66,15 @@ bool ScramMatches(const std::string& verifier, const std::string& password) {
   return made && CRYPTO_memcmp(stored, parts.stored_key.data(), sizeof stored) == 0;
 }
 
+bool Md5Matches(const std::string& hash, const std::string& role, const std::string& password) {
+  const std::string salted = password + role;
+  unsigned char digest[EVP_MAX_MD_SIZE];
+  unsigned int size = 0;
+  return EVP_Digest(salted.data(), salted.size(), digest, &size, EVP_md5(), nullptr) == 1 &&
+         hash ==
+             "md5" + absl::BytesToHexString(absl::string_view(reinterpret_cast<const char*>(digest), size));
+}
+
 absl::StatusOr<std::string> MakeVerifier(pg_conn* session, const std::string& role,
                                          const std::string& password) {
   char* text = PQencryptPasswordConn(session, password.c_str(), role.c_str(), "scram-sha-256");

@@ -18,6 +18,7 @@ bool IsScramVerifier(const std::string& text);
 // unchanged (a false "no" costs a needless ALTER ROLE). False for an invalid verifier, or one with more than
 // a million iterations.
 bool ScramMatches(const std::string& verifier, const std::string& password);
+bool Md5Matches(const std::string& hash, const std::string& role, const std::string& password);
 // A new verifier. The client hashes: the server, its log and its extensions never see the password.
 absl::StatusOr<std::string> MakeVerifier(pg_conn* session, const std::string& role,
                                          const std::string& password);

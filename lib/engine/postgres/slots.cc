@@ -63,7 +63,7 @@ absl::Status ReplicationSlots::Keep(const std::vector<election::Member>& peers, 
   const MonoTime now = BootClock().Now();
   for (int i = 0; i < rows.size(); ++i) {
     const std::string name = rows.text(i, 0);
-    if (!conf_.archives() && absl::StartsWith(name, kArchiveSlotPrefix))
+    if ((!conf_.archives() || conf_.role().following) && absl::StartsWith(name, kArchiveSlotPrefix))
       dropped.Update(DropSlot(name, deadline));
     if (!absl::StartsWith(name, kSlotPrefix)) continue;
     const bool known = std::any_of(peers.begin(), peers.end(),
@@ -126,7 +126,9 @@ void ReplicationSlots::Copy(const election::DbReport& report, uint64_t replayed,
 // pg_basebackup and pg_rewind copy no slots, and this member may be promoted as soon as it streams.
 void ReplicationSlots::InheritArchiveSlot(const election::Member& leader, MonoTime deadline) {
   // Both leave a backup_label, which the first start removes. Without one there is nothing to inherit.
-  if (!conf_.archives() || !options_.inherit_archive || !Exists(dir_.In("backup_label"))) return;
+  if (!conf_.archives() || conf_.role().following || !options_.inherit_archive ||
+      !Exists(dir_.In("backup_label")))
+    return;
   const MonoTime now = BootClock().Now();
   deadline = now + std::min(kInheritPatience, (deadline - now) / 2);
   board_.SetActivity("copying WAL that is not archived yet");

@@ -41,6 +41,7 @@ Details StatusBoard::Read(const SettingsGuard& settings) {
     out.problems.push_back(std::move(failure));
   out.refuses_writes = refuses_writes_;
   out.server_certificate = server_certificate_;
+  out.source_address = source_address_;
   out.problems.insert(out.problems.end(), upcoming_problems_.begin(), upcoming_problems_.end());
   if (!failover_drops_.empty() && BootClock().Now() < slot_note_until_)
     out.risks.push_back(
@@ -67,6 +68,11 @@ void StatusBoard::SetAccountProblem(std::string problem) {
 void StatusBoard::SetPasswordProblem(std::string problem) {
   const std::lock_guard<std::mutex> guard(mutex_);
   password_problem_ = std::move(problem);
+}
+
+void StatusBoard::SetSourceAddress(std::string address) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  source_address_ = std::move(address);
 }
 
 void StatusBoard::SetRisks(std::vector<std::string> problems, std::string server_certificate) {

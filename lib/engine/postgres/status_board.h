@@ -31,6 +31,7 @@ class StatusBoard {
   void SetRefusesWrites(bool refuses);
   void SetAccountProblem(std::string problem);
   void SetPasswordProblem(std::string problem);
+  void SetSourceAddress(std::string address);
   void SetRisks(std::vector<std::string> problems, std::string server_certificate);
   void SetSlotNote(std::string note, MonoTime until);
   void SetFailoverDrops(const std::string& names, MonoTime until);
@@ -58,6 +59,7 @@ class StatusBoard {
   std::string problem_;                         // of the last operation, if an operator can fix it
   std::vector<std::string> upcoming_problems_;  // problems that the next start would hit
   std::string server_certificate_;
+  std::string source_address_;
   std::string failover_drops_;  // logical slots
   std::string slot_note_;       // shown until slot_note_until_
   MonoTime slot_note_until_;

@@ -7,6 +7,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/site_text.h"
 
 namespace mainstay::engine::postgres {
 
@@ -97,6 +98,7 @@ absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTim
   role.primary = true;
   role.epoch = op.epoch;
   role.names = op.sync;
+  role.site = SiteText(op.site);
   role.sync = value;
   Position at;
   absl::Status status;

@@ -31,6 +31,8 @@ std::string RoleJson(const RoleState& r) {
   j["names"] = r.names.names;
   j["conninfo"] = r.primary_conninfo;
   j["slot"] = r.primary_slot;
+  if (r.following) j["following"] = true;
+  if (!r.site.empty()) j["site"] = r.site;
   return DumpJson(j);
 }
 
@@ -62,7 +64,8 @@ absl::Status PutSlotCopies(std::string* out, const ConfInput& input, const RoleS
   });
   if (!logical) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(Put(out, "hot_standby_feedback", "on"));
-  if (!CopiesLogicalSlots(input.version)) return absl::OkStatus();
+  // The server copies slots only from a primary, and those of a source are not this cluster's.
+  if (!CopiesLogicalSlots(input.version) || role.following) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(Put(out, "sync_replication_slots", "on"));
   const auto slot = [](std::string* text, const election::Name& member) { text->append(SlotName(member)); };
   return Put(out, "synchronized_standby_slots", absl::StrJoin(role.names.names, ",", slot));
@@ -162,6 +165,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input, const RoleState& r
       {"mainstay.epoch", std::to_string(role.epoch)},
       {"mainstay.leader", role.primary ? o.member : role.leader},
       {"mainstay.member", o.member},
+      {"mainstay.site", role.site},
   };
   for (const auto& [name, value] : kept) MAINSTAY_RETURN_IF_ERROR(Put(&out, name, value));
   if (CanRefuseAlterSystem(input.version)) MAINSTAY_RETURN_IF_ERROR(Put(&out, "allow_alter_system", "off"));
@@ -183,6 +187,8 @@ absl::StatusOr<RoleState> ParseRole(absl::string_view conf) {
     MAINSTAY_ASSIGN_OR_RETURN(r.names.names, view.Strings("names", election::kMaxMembers, 64));
     MAINSTAY_ASSIGN_OR_RETURN(r.primary_conninfo, view.String("conninfo", 8192));
     MAINSTAY_ASSIGN_OR_RETURN(r.primary_slot, view.String("slot", 64));
+    MAINSTAY_ASSIGN_OR_RETURN(r.following, view.BoolOr("following", false));
+    MAINSTAY_ASSIGN_OR_RETURN(r.site, view.StringOr("site", 256, ""));
     return r;
   }
   return absl::NotFoundError("mainstay.conf has no role line: it was not written by Mainstay");

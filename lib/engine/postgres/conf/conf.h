@@ -28,7 +28,11 @@ struct RoleState {
   election::Epoch epoch = 0;  // under which the role was given
   election::SyncNames names;  // what `sync` stands for, on a primary
   bool primary = false;
-  bool recover = false;  // promoted by archive recovery (closed_standby.cc); not stored
+  bool recover = false;    // promoted by archive recovery (closed_standby.cc); not stored
+  bool following = false;  // its cluster follows an outside source
+  std::string site;        // the holder's mainstay.site (site_text.h)
+
+  bool leads_standbys() const { return following && !site.empty(); }
   friend bool operator==(const RoleState&, const RoleState&) = default;
 };
 

@@ -13,6 +13,7 @@
 #include "lib/base/file.h"
 #include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/site_text.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -101,7 +102,7 @@ SlotSteps PlanSlots(const std::vector<SlotAt>& wanted, const std::vector<SlotAt>
   };
   const auto ours = [&](const std::string& name) {
     return copies.count(name) != 0 || absl::StartsWith(name, kSlotPrefix) ||
-           absl::StartsWith(name, kArchiveSlotPrefix);
+           absl::StartsWith(name, kArchiveSlotPrefix) || absl::StartsWith(name, kSourceSlotPrefix);
   };
   for (const SlotAt& slot : here) {
     // A clone may get the file of a slot that is just being created. Such a slot can never be advanced.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_format.h"
+#include "lib/engine/postgres/wal/crc32c.h"
 #include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
@@ -81,6 +82,14 @@ std::optional<uint64_t> WalRecordEnd(uint64_t at, absl::string_view page, uint64
   const auto length = WalNumber<uint32_t>(page, at % kWalPage);
   if (length < kWalRecordHeader) return std::nullopt;
   return RecordEnd(at, length, segment);
+}
+
+bool IsShutdownCheckpoint(absl::string_view record) {
+  constexpr size_t kInfo = 16, kManager = 17, kCrc = 20;
+  if (record.size() <= kWalRecordHeader || WalNumber<uint32_t>(record, 0) != record.size()) return false;
+  return record[kManager] == 0 && (static_cast<uint8_t>(record[kInfo]) & 0xF0) == 0 &&
+         Crc32c(Crc32c(0, record.substr(kWalRecordHeader)), record.substr(0, kCrc)) ==
+             WalNumber<uint32_t>(record, kCrc);
 }
 
 std::string WalFileName(uint32_t timeline, uint64_t position, uint64_t segment) {

@@ -35,6 +35,9 @@ std::optional<uint64_t> WalRecordEnd(uint64_t at, absl::string_view page, uint64
 // "000000020000000100000003": the file that holds the byte at `position`.
 std::string WalFileName(uint32_t timeline, uint64_t position, uint64_t segment);
 
+// Whether `record` is one whole record, and that of a clean shutdown.
+bool IsShutdownCheckpoint(absl::string_view record);
+
 }  // namespace mainstay::engine::postgres
 
 #endif  // MAINSTAY_LIB_ENGINE_POSTGRES_WAL_WAL_RECORDS_H_

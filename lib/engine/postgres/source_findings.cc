@@ -1,0 +1,119 @@
+// The facts for `mainstay promote` and `mainstay demote`. lib/election/source_proof.cc judges them.
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/accounts.h"
+#include "lib/engine/postgres/log_match.h"
+#include "lib/engine/postgres/source_follower.h"
+#include "lib/engine/postgres/sql/site_text.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+using election::SourceState;
+
+constexpr char kLastCommit[] =
+    "SELECT (pg_catalog.date_part('epoch', pg_catalog.pg_last_xact_replay_timestamp())"
+    " OPERATOR(pg_catalog.*) 1000::float8)::int8";
+constexpr char kStreamsAs[] =
+    "SELECT FROM pg_catalog.pg_stat_replication WHERE application_name OPERATOR(pg_catalog.=) $1"
+    " AND state OPERATOR(pg_catalog.=) ANY ('{streaming,catchup}')";
+constexpr char kHigherHere[] =
+    "SELECT pg_catalog.string_agg(pg_catalog.concat(n, ' = ', pg_catalog.current_setting(n)), ', ')"
+    " FROM ROWS FROM (pg_catalog.unnest($1::pg_catalog.text[]), pg_catalog.unnest($2::pg_catalog.int8[])) "
+    "l(n, there)"
+    " WHERE pg_catalog.current_setting(n)::pg_catalog.int8 OPERATOR(pg_catalog.>) there";
+
+}  // namespace
+
+absl::StatusOr<bool> SourceFollower::FollowsUs(const SourceAnswer& answer, MonoTime deadline) {
+  const election::Site& site = answer.report.site;
+  const std::string name = site.id.empty() ? answer.receiver_name : SourceSlotName(site);
+  if (name.empty()) return false;
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kStreamsAs, {name}, deadline));
+  return rows.size() > 0;
+}
+
+// A source that has stopped writing may have log that did not arrive while the link was down.
+absl::StatusOr<Position> SourceFollower::CatchUp(const election::EngineRequest& op, SourceAnswer* answer,
+                                                 MonoTime deadline) {
+  const MonoTime until = BootClock().Now() + (deadline - BootClock().Now()) / 2;
+  MAINSTAY_ASSIGN_OR_RETURN(Position at, wal_.OfStandby(deadline));
+  if (answer->report.state != SourceState::kClosed || at.offset >= answer->report.offset) return at;
+  election::SourceFindings unused;
+  // If it cannot stream, the findings say what is missing, and the status says why.
+  const bool streams = Follow(op, &unused, deadline).ok();
+  while (streams && at.offset < answer->report.offset && BootClock().Now() < until) {
+    MAINSTAY_RETURN_IF_ERROR(instance_.canceller.Sleep(std::chrono::milliseconds(5), deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfStandby(deadline));
+  }
+  *answer = link_.Ask(answer->system_id, deadline);
+  return at;
+}
+
+absl::StatusOr<std::string> SourceFollower::ForeignPasswords(MonoTime deadline) {
+  std::vector<std::string> names;
+  for (const UserSpec& user : guard_.Active().users) {
+    MAINSTAY_ASSIGN_OR_RETURN(
+        const Rows rows,
+        control_.Sql("SELECT rolpassword FROM pg_catalog.pg_authid WHERE rolname OPERATOR(pg_catalog.=) $1",
+                     {user.name}, deadline));
+    if (ReplacesPassword(user, rows.text(0, 0))) names.push_back(user.name);
+  }
+  if (names.empty()) return std::string();
+  return absl::StrCat(
+      "a promotion would replace the passwords that these roles have at the source: ",
+      absl::StrJoin(names, ", "),
+      ". Put their passwords into their password_file, or remove that setting from postgresql.users");
+}
+
+// A Mainstay cluster raises them by itself.
+absl::StatusOr<std::string> SourceFollower::LowerLimits(MonoTime deadline) {
+  const SourceAnswer answer = watch_.Last();
+  if (answer.limits.empty() || answer.report.mainstay) return std::string();
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            control_.Sql(kHigherHere, {kStandbyLimits, answer.limits}, deadline));
+  if (rows.null(0, 0)) return std::string();
+  return absl::StrCat(
+      "the source cannot replay this cluster's WAL, which closes the way back, unless it is restarted with ",
+      rows.text(0, 0));
+}
+
+absl::Status SourceFollower::Ask(const election::EngineRequest& op, election::SourceFindings* findings,
+                                 MonoTime deadline) {
+  if (conf_.role().primary) {
+    MAINSTAY_ASSIGN_OR_RETURN(const SourceAnswer answer, watch_.Fresh(instance_.canceller, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfPrimary(deadline));
+    *findings = {.source = answer.report, .own_end = at.offset};
+    MAINSTAY_ASSIGN_OR_RETURN(findings->obstacle, LowerLimits(deadline));
+    if (answer.waits_for_any) findings->obstacle = kWaitsForAny;
+    MAINSTAY_ASSIGN_OR_RETURN(findings->follows_us, FollowsUs(answer, deadline));
+    return absl::OkStatus();
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, instance_.binaries.ReadControlData(deadline));
+  // An address that is silent must leave time for the rest.
+  SourceAnswer answer = link_.Ask(control.system_id, deadline - (deadline - BootClock().Now()) / 4);
+  MAINSTAY_ASSIGN_OR_RETURN(Position at, CatchUp(op, &answer, deadline));
+  findings->source = answer.report;
+  if (answer.report.state == SourceState::kClosed) {
+    const Target target{.member = {.name = kTheSource, .db_address = answer.address}, .site = op.site};
+    MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, leader_.Ask(link_.session(), target, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry, Compare(target, facts, &at, deadline));
+    findings->complete =
+        ancestry.ancestor && facts.in_recovery && at.offset >= std::max(facts.end, answer.report.offset);
+    MAINSTAY_ASSIGN_OR_RETURN(findings->follows_us, FollowsUs(answer, deadline));
+  }
+  findings->own_end = at.offset;
+  MAINSTAY_ASSIGN_OR_RETURN(at.timeline, wal_.TimelineAt(at.offset, deadline));
+  const Lineage none;
+  findings->ends_clean = LogMatcher(nullptr, none, instance_.dir.In("pg_wal"), control.wal_segment)
+                             .EndsWithShutdown(at.timeline, at.offset, control.checkpoint_length);
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows last, control_.Sql(kLastCommit, {}, deadline));
+  findings->last_write_ms = last.number(0, 0);
+  MAINSTAY_ASSIGN_OR_RETURN(findings->obstacle, ForeignPasswords(deadline));
+  return absl::OkStatus();
+}
+
+}  // namespace mainstay::engine::postgres

@@ -1,0 +1,258 @@
+#include "lib/engine/postgres/source_follower.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/source_check.h"
+#include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/quoting.h"
+#include "lib/engine/postgres/sql/site_text.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+using election::SourceState;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+// Of the steps that copy no data. No probe runs meanwhile.
+constexpr Duration kStepTimeout = seconds(25);
+
+// What applications rely on without setting it, and the limits, with which the source can follow this cluster in
+// turn. Its other settings name its files, its archive and its hardware.
+constexpr char kKeptSettings[] =
+    "SELECT name, setting FROM pg_catalog.pg_settings"
+    " WHERE source OPERATOR(pg_catalog.=) ANY ('{configuration file,command line}')"
+    " AND name OPERATOR(pg_catalog.=) ANY ('{TimeZone,log_timezone,DateStyle,IntervalStyle,"
+    "default_text_search_config,lc_monetary,lc_numeric,lc_time,search_path}')"
+    " OR name OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[])";
+
+MonoTime Soon(MonoTime deadline, Duration at_most) { return std::min(deadline, BootClock().Now() + at_most); }
+
+}  // namespace
+
+SourceFollower::SourceFollower(const Instance& instance, const SettingsGuard& guard, ControlSession& control,
+                               ConfStore& conf, WalPosition& wal, PrimaryClient& leader,
+                               Postmaster& postmaster, Detacher& detacher, Follower& follower)
+    : instance_(instance),
+      guard_(guard),
+      control_(control),
+      conf_(conf),
+      wal_(wal),
+      leader_(leader),
+      postmaster_(postmaster),
+      detacher_(detacher),
+      follower_(follower),
+      link_(instance.options, &instance.canceller),
+      watch_(instance.options) {}
+
+// Fails unless a server of the source answers that this cluster may stream from.
+absl::StatusOr<Target> SourceFollower::Find(const election::EngineRequest& op, SourceAnswer* answer,
+                                            MonoTime deadline) {
+  const DataDir& dir = instance_.dir;
+  const std::string system_id = dir.Empty() ? "" : dir.SystemId().value_or("");
+  *answer = link_.Ask(system_id, Soon(deadline, kStepTimeout));
+  if (instance_.canceller.cancelled()) return absl::CancelledError("cancelled");
+  if (answer->address.empty()) {
+    const bool refuses = answer->report.state == SourceState::kRefusing;
+    return absl::UnavailableError(absl::StrCat("the source ", refuses ? "refuses" : "does not answer", " (",
+                                               answer->report.problem, "); run `mainstay source check`"));
+  }
+  if (answer->waits_for_any) return absl::FailedPreconditionError(kWaitsForAny);
+  MAINSTAY_RETURN_IF_ERROR(CopySourceCa(instance_.options));
+  return Target{.member = {.name = kTheSource, .db_address = answer->address},
+                .epoch = op.epoch,
+                .cluster_id = answer->system_id,
+                .site = op.site};
+}
+
+absl::Status SourceFollower::ReadSettings(Target* target, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(ConnectOptions login, leader_.OptionsFor(target->member));
+  std::erase_if(login,
+                [](const auto& option) { return option.first == "options"; });  // they hide the source's
+  Connection session(&instance_.canceller);
+  MAINSTAY_RETURN_IF_ERROR(session.Connect(login, Soon(deadline, kStepTimeout)));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            session.Query(kKeptSettings, {kStandbyLimits}, Soon(deadline, kStepTimeout)));
+  target->own_conf = "# As the source had them. postgresql.parameters overrides them.\n";
+  for (int i = 0; i < rows.size(); ++i) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string value, QuoteConf(rows.text(i, 1)));
+    absl::StrAppend(&target->own_conf, rows.text(i, 0), " = ", value, "\n");
+  }
+  return absl::OkStatus();
+}
+
+// Makes no slot yet, so that an attempt that is given up leaves nothing at the source.
+absl::StatusOr<std::string> SourceFollower::Clone(MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(EnsurePasswords(instance_.options));
+  SourceAnswer answer;
+  MAINSTAY_ASSIGN_OR_RETURN(Target target, Find({}, &answer, deadline));
+  MAINSTAY_RETURN_IF_ERROR(RefuseUnfitSource(instance_, guard_.Active(), link_.session(), deadline));
+  MAINSTAY_RETURN_IF_ERROR(ReadSettings(&target, deadline));
+  MAINSTAY_RETURN_IF_ERROR(
+      follower_.CloneOnly(link_.session(), target, {.system_id = answer.system_id}, deadline));
+  return answer.system_id;
+}
+
+absl::Status SourceFollower::Start(const election::EngineRequest& op, MonoTime deadline) {
+  const DataDir& dir = instance_.dir;
+  SourceAnswer answer;
+  if (dir.Has(Marker::kRewinding)) {  // these data cannot be started any more
+    MAINSTAY_ASSIGN_OR_RETURN(Target target, Find(op, &answer, deadline));
+    MAINSTAY_RETURN_IF_ERROR(ReadSettings(&target, deadline));
+    MAINSTAY_RETURN_IF_ERROR(
+        follower_.CloneOnly(link_.session(), target, {.system_id = answer.system_id}, deadline));
+  }
+  deadline = Soon(deadline, guard_.Active().start_timeout);
+  MAINSTAY_RETURN_IF_ERROR(dir.CheckData());
+  MAINSTAY_RETURN_IF_ERROR(dir.CheckRecovered());
+  MAINSTAY_ASSIGN_OR_RETURN(shim::State state, instance_.shim.GetState(deadline));
+  absl::Status open = state.running() ? postmaster_.AwaitStandby(state.starts, deadline)
+                                      : postmaster_.StartDetached(Postmaster::ClosedFrom(deadline));
+  if (!absl::IsDeadlineExceeded(open) || !postmaster_.StillStarting()) return open;
+  // It may need more WAL before it takes connections (closed_standby.cc). Nothing can be compared until then, but
+  // the server itself refuses the stream of another history.
+  if (const absl::StatusOr<Target> target = Find(op, &answer, deadline); target.ok()) {
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(link_.session(), *target, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(*target, ""));
+    MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+    MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+    postmaster_.ForgetClosed();
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(state, instance_.shim.GetState(deadline));
+  return postmaster_.WaitAccepting(instance_.options.socket_dir, state.starts, deadline);
+}
+
+absl::StatusOr<LogEnd> SourceFollower::Lead(const election::EngineRequest& op, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(instance_.dir.ForgetUnopened());
+  MAINSTAY_RETURN_IF_ERROR(Start(op, deadline));
+  deadline = Soon(deadline, kStepTimeout);
+  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
+  if (!standby)
+    return absl::FailedPreconditionError("this database is a primary, but the cluster follows a source");
+  MAINSTAY_RETURN_IF_ERROR(Remove(instance_.dir.path() + kFreshFile));
+  // Without a source, the stream that an earlier configuration began must end too.
+  if (conf_.role().leader != kTheSource || instance_.options.source.addresses.empty())
+    MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
+  RoleState role = conf_.role().primary ? StandbyRole(op.epoch) : conf_.role();
+  role.epoch = op.epoch;
+  role.following = true;
+  role.site = SiteText(op.site);
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+  MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("mainstay.site", role.site, deadline));
+  watch_.Soon();
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfStandby(deadline));
+  return LogEnd{at.offset, at.timeline, false};
+}
+
+// The members may go on following.
+absl::Status SourceFollower::Detach(MonoTime deadline) {
+  RoleState role = conf_.role();
+  if (role.primary_conninfo.empty()) return absl::OkStatus();
+  role.primary_conninfo = role.primary_slot = role.leader = "";
+  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
+  MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
+  return detacher_.Detach(Soon(deadline, seconds(5)));
+}
+
+absl::StatusOr<bool> SourceFollower::Streams(const std::string& address, MonoTime deadline) {
+  if (AddressIn(conf_.role().primary_conninfo) != address) return false;
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            control_.Sql("SELECT status FROM pg_catalog.pg_stat_wal_receiver", {}, deadline));
+  return rows.text(0, 0) == "streaming";
+}
+
+absl::StatusOr<Ancestry> SourceFollower::Compare(const Target& target, const PrimaryInfo& facts, Position* at,
+                                                 MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(Ancestry ancestry,
+                            follower_.Compare(link_.session(), target, facts, at, deadline));
+  if (!ancestry.log_gone || PositionsFall(facts.lineage, at->timeline)) return ancestry;
+  // The comparison goes back to the last commit, which a quiet source may have removed. Our slot shows that this
+  // is the server that sent these data, and that it has the rest.
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows,
+      link_.session()->Query(
+          "SELECT restart_lsn FROM pg_catalog.pg_replication_slots"
+          " WHERE slot_name OPERATOR(pg_catalog.=) $1 AND wal_status OPERATOR(pg_catalog.<>) 'lost'",
+          {leader_.SlotFor(target)}, deadline));
+  return rows.lsn(0, 0) != 0 && rows.lsn(0, 0) <= at->offset ? Ancestry{true} : ancestry;
+}
+
+absl::Status SourceFollower::Follow(const election::EngineRequest& op, election::SourceFindings* findings,
+                                    MonoTime deadline) {
+  SourceAnswer answer;
+  absl::StatusOr<Target> target = Find(op, &answer, deadline);
+  const MonoTime soon = Soon(deadline, kStepTimeout);
+  findings->source = answer.report;
+  if (target.ok()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const bool streams, Streams(answer.address, soon));
+    if (streams && !op.discard) return absl::OkStatus();
+  }
+  // No WAL may arrive after the comparison. And by itself the server would try ten times a second.
+  if (!absl::IsCancelled(target.status())) MAINSTAY_RETURN_IF_ERROR(Detach(soon));
+  MAINSTAY_RETURN_IF_ERROR(target.status());
+  Connection* const session = link_.session();
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, leader_.Ask(session, *target, soon));
+  Position at;
+  MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry, Compare(*target, facts, &at, soon));
+  if (ancestry.ancestor) {
+    MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, *target, soon));
+    return follower_.Attach(*target, soon);
+  }
+  if (facts.in_recovery) {
+    return absl::UnavailableError(absl::StrCat(
+        "the source accepts no writes, and this cluster cannot stream from it yet: ", ancestry.why));
+  }
+  if (op.discard) {
+    MAINSTAY_RETURN_IF_ERROR(ReadSettings(&*target, deadline));
+    return follower_.Discard(session, *target, facts, at, ancestry, deadline);
+  }
+  findings->diverged = true;
+  findings->own_end = at.offset;
+  findings->shared = ancestry.log_gone ? at.offset : ancestry.beyond == 0 ? 0 : at.offset - ancestry.beyond;
+  findings->harmless = ancestry.harmless;
+  return absl::FailedPreconditionError(
+      absl::StrCat("this cluster has writes that the source may lack (", ancestry.why,
+                   "). Copy out what you need, then run `mainstay demote --accept-loss` to discard them"));
+}
+
+absl::StatusOr<Position> SourceFollower::Drain(MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfStandby(deadline));
+  // A member that is slower than this does not get the lock before it has all the same.
+  for (const MonoTime until = Soon(deadline, seconds(1)); BootClock().Now() < until;) {
+    MAINSTAY_ASSIGN_OR_RETURN(
+        const Rows rows, control_.Sql("SELECT pg_catalog.min(flush_lsn) FROM pg_catalog.pg_stat_replication"
+                                      " WHERE pg_catalog.starts_with(application_name, $1)",
+                                      {kSlotPrefix}, deadline));
+    if (rows.null(0, 0) || rows.lsn(0, 0) >= at.offset) break;
+    MAINSTAY_RETURN_IF_ERROR(instance_.canceller.Sleep(milliseconds(5), deadline));
+  }
+  return at;
+}
+
+void SourceFollower::Report(election::DbReport* report) {
+  const SourceOptions& source = instance_.options.source;
+  if (source.addresses.empty()) return;
+  const std::optional<election::Site> site =
+      report->writable ? ParseSiteText(conf_.role().site) : std::nullopt;
+  watch_.Set(report->system_id, site ? SourceSlotName(*site) : "");
+  const SourceAnswer answer = watch_.Last();
+  // A former primary of the source may go on sending, but nothing new.
+  const bool moved = answer.holder && answer.address != AddressIn(conf_.role().primary_conninfo);
+  const bool streaming = report->source.streaming && !moved && !answer.waits_for_any;
+  report->source = answer.report;
+  report->source.streaming = streaming;
+  instance_.board.SetSourceAddress(answer.address.empty() ? absl::StrJoin(source.addresses, ",")
+                                                          : answer.address);
+  instance_.board.Track(
+      "This cluster's replication slot at the source cannot be dropped, and keeps WAL there",
+      watch_.LastDrop());
+}
+
+}  // namespace mainstay::engine::postgres

@@ -1,0 +1,132 @@
+#include "lib/engine/postgres/source_link.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/base/result.h"
+#include "lib/base/strings.h"
+#include "lib/engine/postgres/primary_client.h"
+#include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/engine/postgres/sql/site_text.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+using election::SourceState;
+
+// The site is read before the end of the log, so that the end is at least that of a token.
+constexpr char kSourceState[] =
+    "SELECT (SELECT system_identifier FROM pg_catalog.pg_control_system()), r.standby,"
+    " pg_catalog.current_setting('mainstay.member', true), pg_catalog.current_setting('mainstay.site', true),"
+    " CASE WHEN r.standby THEN GREATEST(pg_catalog.pg_last_wal_receive_lsn(), "
+    "pg_catalog.pg_last_wal_replay_lsn())"
+    " ELSE pg_catalog.pg_current_wal_flush_lsn() END,"
+    " pg_catalog.current_setting('synchronous_standby_names'),"
+    " (SELECT conninfo FROM pg_catalog.pg_stat_wal_receiver),"
+    " ARRAY(SELECT pg_catalog.current_setting(n) FROM pg_catalog.unnest($1::pg_catalog.text[]) n)"
+    " FROM (SELECT pg_catalog.pg_is_in_recovery() AS standby OFFSET 0) r";
+enum StateColumn : uint8_t {
+  kItsSystemId,
+  kItsStandby,
+  kItsMember,
+  kItsSite,
+  kItsEnd,
+  kItsSyncNames,
+  kItsConninfo,
+  kItsLimits
+};
+
+// Only a server that runs can refuse a login or a handshake.
+bool CameFromServer(const absl::Status& status) {
+  const absl::string_view text = status.message();
+  return !SqlState(status).empty() || absl::IsFailedPrecondition(status) ||
+         absl::StrContains(text, "certificate") || absl::StrContains(text, "support SSL") ||
+         absl::StrContains(text, "password");
+}
+
+absl::StatusOr<SourceAnswer> ReadState(const Rows& rows) {
+  SourceAnswer answer;
+  election::SourceReport& report = answer.report;
+  answer.system_id = rows.text(0, kItsSystemId);
+  report.state = rows.truth(0, kItsStandby) ? SourceState::kClosed : SourceState::kWritable;
+  report.mainstay = !rows.text(0, kItsMember).empty();
+  report.offset = rows.lsn(0, kItsEnd);
+  if (const std::string text = rows.text(0, kItsSite); !text.empty()) {
+    const std::optional<election::Site> site = ParseSiteText(text);
+    if (!site) return absl::FailedPreconditionError("its mainstay.site cannot be read: " + Cut(text, 100));
+    report.site = *site;
+  }
+  answer.limits = rows.text(0, kItsLimits);
+  answer.holder = report.state == SourceState::kWritable || !report.site.id.empty();
+  answer.waits_for_any = absl::StrContains(rows.text(0, kItsSyncNames), '*');
+  for (const char* key : {"application_name", "fallback_application_name"})
+    if (answer.receiver_name.empty()) answer.receiver_name = ConninfoValue(rows.text(0, kItsConninfo), key);
+  return answer;
+}
+
+auto Rank(const SourceAnswer& a) {
+  return std::tuple(a.report.state == SourceState::kWritable, a.holder, a.report.offset);
+}
+
+}  // namespace
+
+absl::StatusOr<ConnectOptions> SourceLogin(const Options& options, const std::string& address) {
+  return ReplicationLogin(options, {.name = kTheSource, .db_address = address});
+}
+
+absl::StatusOr<SourceAnswer> SourceLink::AskAt(const std::string& address,
+                                               std::unique_ptr<Connection>* session,
+                                               MonoTime deadline) const {
+  deadline = std::min(deadline, BootClock().Now() + options_.connect_timeout);
+  if (*session != nullptr) {
+    const absl::StatusOr<Rows> rows = (*session)->Query(kSourceState, {kStandbyLimits}, deadline);
+    if (rows.ok()) return ReadState(*rows);
+    if (absl::IsDeadlineExceeded(rows.status())) return rows.status();
+  }
+  // Also if the server has restarted since the last session.
+  *session = std::make_unique<Connection>(canceller_);
+  MAINSTAY_ASSIGN_OR_RETURN(const ConnectOptions login, SourceLogin(options_, address));
+  MAINSTAY_RETURN_IF_ERROR((*session)->Connect(login, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, (*session)->Query(kSourceState, {kStandbyLimits}, deadline));
+  return ReadState(rows);
+}
+
+SourceAnswer SourceLink::Ask(const std::string& system_id, MonoTime deadline) {
+  std::vector<std::string> addresses = options_.source.addresses;
+  std::stable_partition(addresses.begin(), addresses.end(), [this](const auto& a) { return a == address_; });
+  // Behind a load balancer, a session with a replica would never come to the holder.
+  if (!holder_) session_.reset();
+  std::unique_ptr<Connection> session = std::move(session_);
+  SourceAnswer best;
+  std::vector<std::string> problems;
+  bool refused = false;
+  for (const std::string& address : addresses) {
+    absl::StatusOr<SourceAnswer> answer = AskAt(address, &session, deadline);
+    if (answer.ok() && !system_id.empty() && answer->system_id != system_id) {
+      answer = absl::FailedPreconditionError(absl::StrCat("it has the system identifier ", answer->system_id,
+                                                          ", this cluster ", system_id,
+                                                          "; correct source.address"));
+    }
+    if (!answer.ok()) {
+      problems.push_back(absl::StrCat(address, ": ", Cut(answer.status().message(), 300)));
+      refused = refused || CameFromServer(answer.status());
+    } else if (best.address.empty() || Rank(*answer) > Rank(best)) {
+      best = *std::move(answer);
+      address_ = best.address = address;
+      session_ = std::move(session);
+    }
+    session.reset();
+    if (best.holder) break;
+  }
+  holder_ = best.holder;
+  // A server that refuses may be the one that accepts writes.
+  if (refused && !best.holder) best.report.state = SourceState::kRefusing;
+  if (!best.holder)
+    best.report.problem = addresses.empty() ? "source.address is not set" : absl::StrJoin(problems, "; ");
+  return best;
+}
+
+}  // namespace mainstay::engine::postgres

@@ -1,0 +1,56 @@
+// Finds the outside source among its addresses and asks for its state. The link logs in as Mainstay's
+// replication role, with the password that the members use among themselves.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SOURCE_LINK_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_SOURCE_LINK_H_
+
+#include <memory>
+#include <string>
+
+#include "lib/election/event.h"
+#include "lib/engine/postgres/conf/options.h"
+#include "lib/engine/postgres/connection.h"
+
+namespace mainstay::engine::postgres {
+
+// The parameters that a standby must have as high as its primary.
+inline constexpr char kStandbyLimits[] =
+    "{max_connections,max_worker_processes,max_wal_senders,max_prepared_transactions,max_locks_per_"
+    "transaction}";
+
+struct SourceAnswer {
+  election::SourceReport report;
+  std::string address;  // of the server that answered; "": none did
+  std::string system_id;
+  bool holder = false;         // it accepts writes, or leads a Mainstay cluster that follows
+  bool waits_for_any = false;  // synchronous_standby_names has a *, so that a follower would count
+  std::string receiver_name;   // the application_name with which it streams, if it does
+  std::string limits;          // its values of kStandbyLimits, as an array
+};
+
+// What a session with one of the source's servers needs.
+absl::StatusOr<ConnectOptions> SourceLogin(const Options& options, const std::string& address);
+
+class SourceLink {
+ public:
+  SourceLink(const Options& options, const Canceller* canceller) : options_(options), canceller_(canceller) {}
+
+  // Takes the server that accepts writes, else the holder of a Mainstay cluster, else the replica with the longest
+  // log. A server with another identifier than `system_id` does not count, unless that is "".
+  SourceAnswer Ask(const std::string& system_id, MonoTime deadline);
+  // With the server that gave the last answer; null if there was none.
+  Connection* session() { return session_.get(); }
+
+ private:
+  absl::StatusOr<SourceAnswer> AskAt(const std::string& address, std::unique_ptr<Connection>* session,
+                                     MonoTime deadline) const;
+
+  const Options& options_;
+  const Canceller* canceller_;
+  std::string address_;  // that answered last
+  bool holder_ = false;  // of that answer
+  std::unique_ptr<Connection> session_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_SOURCE_LINK_H_

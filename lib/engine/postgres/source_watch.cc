@@ -1,0 +1,110 @@
+#include "lib/engine/postgres/source_watch.h"
+
+#include <condition_variable>
+#include <mutex>
+
+#include "lib/base/result.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+using std::chrono::seconds;
+
+constexpr Duration kAskInterval = seconds(1);
+constexpr Duration kRefusedInterval = seconds(5);  // each refusal is a line in the source's log
+constexpr Duration kRoundTimeout = seconds(25);
+constexpr Duration kOutdated = seconds(30);
+constexpr char kDropUnusedSlot[] =
+    "SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots"
+    " WHERE slot_name OPERATOR(pg_catalog.=) $1 AND NOT active";
+
+}  // namespace
+
+struct SourceWatch::Shared {
+  Options options;
+  Canceller stop;
+
+  std::mutex mutex;  // guards what follows
+  std::condition_variable wake;
+  bool due = false;
+  std::string system_id, unused_slot;
+  SourceAnswer last;
+  MonoTime asked_at;  // when `last` was asked for
+  absl::Status dropped;
+};
+
+SourceWatch::SourceWatch(const Options& options) : shared_(std::make_shared<Shared>()) {
+  if (options.source.addresses.empty()) return;
+  shared_->options = options;
+  thread_ = BoundedThread("source", [shared = shared_] { Run(shared.get()); });
+}
+
+SourceWatch::~SourceWatch() {
+  shared_->stop.Cancel();
+  Soon();
+  thread_.Join(seconds(1));
+}
+
+void SourceWatch::Run(Shared* shared) {
+  SourceLink link(shared->options, &shared->stop);
+  std::unique_lock<std::mutex> lock(shared->mutex);
+  shared->wake.wait(lock, [shared] { return shared->due; });  // for the identifier of the local data
+  while (!shared->stop.cancelled()) {
+    shared->due = false;
+    const std::string system_id = shared->system_id, slot = shared->unused_slot;
+    lock.unlock();
+    const MonoTime began = BootClock().Now();
+    SourceAnswer answer = link.Ask(system_id, began + kRoundTimeout);
+    absl::Status dropped;
+    if (!slot.empty() && link.session() != nullptr)
+      dropped = link.session()->Query(kDropUnusedSlot, {slot}, BootClock().Now() + seconds(3)).status();
+    const bool refused = answer.report.state == election::SourceState::kRefusing;
+    lock.lock();
+    shared->last = std::move(answer);
+    shared->asked_at = began;
+    shared->dropped = std::move(dropped);
+    shared->wake.wait_for(lock, refused ? kRefusedInterval : kAskInterval, [shared] { return shared->due; });
+  }
+}
+
+void SourceWatch::Set(const std::string& system_id, const std::string& unused_slot) {
+  const std::lock_guard<std::mutex> guard(shared_->mutex);
+  if (system_id != shared_->system_id || shared_->asked_at.is_past()) {
+    shared_->due = true;
+    shared_->wake.notify_one();
+  }
+  shared_->system_id = system_id;
+  shared_->unused_slot = unused_slot;
+}
+
+void SourceWatch::Soon() {
+  const std::lock_guard<std::mutex> guard(shared_->mutex);
+  shared_->due = true;
+  shared_->wake.notify_one();
+}
+
+SourceAnswer SourceWatch::Last() const {
+  const std::lock_guard<std::mutex> guard(shared_->mutex);
+  if (!shared_->asked_at.is_past() && BootClock().Now() < shared_->asked_at + kOutdated) return shared_->last;
+  return {.report = {.problem = "no answer yet; if this lasts, its name cannot be looked up"}};
+}
+
+absl::Status SourceWatch::LastDrop() const {
+  const std::lock_guard<std::mutex> guard(shared_->mutex);
+  return shared_->dropped;
+}
+
+absl::StatusOr<SourceAnswer> SourceWatch::Fresh(const Canceller& canceller, MonoTime deadline) {
+  const MonoTime now = BootClock().Now();
+  Soon();
+  for (;;) {
+    const absl::Status slept = canceller.Sleep(std::chrono::milliseconds(2), deadline);
+    if (absl::IsDeadlineExceeded(slept))
+      return absl::DeadlineExceededError("the source does not answer in time");
+    MAINSTAY_RETURN_IF_ERROR(slept);
+    const std::lock_guard<std::mutex> guard(shared_->mutex);
+    if (shared_->asked_at >= now) return shared_->last;
+  }
+}
+
+}  // namespace mainstay::engine::postgres

@@ -1,0 +1,51 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "agent/config/config.h"
+
+namespace mainstay::agent {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+LoadedConfig LoadWithSource(const std::string& more) {
+  return LoadConfigText(
+      "cluster: demo\nname: a\nelection: {path: /run/demo}\nshim: {socket: /run/a/shim.sock}\n"
+      "postgresql: {data_dir: /data/a, socket_dir: /run/a, bin_dir: /bin, password_file: /data/passwords}\n" +
+          more,
+      "m.yaml", {}, nullptr);
+}
+
+TEST(SourceConfig, AddressesAsPeopleTypeThem) {
+  const LoadedConfig c = LoadWithSource("source: {address: 'old-0, old-1:6432,[fd00::1],', ca: /ca.crt}");
+  ASSERT_TRUE(c.ok()) << c.Problems();
+  EXPECT_THAT(c.config.source.addresses, ElementsAre("old-0:5432", "old-1:6432", "[fd00::1]:5432"));
+  EXPECT_EQ(c.config.source.sslmode, "verify-full");
+  EXPECT_TRUE(c.config.settings.has_source);
+  EXPECT_FALSE(LoadWithSource("").config.settings.has_source);
+}
+
+TEST(SourceConfig, TheLinkIsVerifiedUnlessThatIsTurnedOff) {
+  EXPECT_THAT(LoadWithSource("source: {address: old}").Problems(), HasSubstr("source.ca"));
+  EXPECT_THAT(LoadWithSource("source: {address: old, tls: require}").Problems(), HasSubstr("verify-full"));
+  EXPECT_EQ(LoadWithSource("source: {address: old, tls: disable}").Problems(), "");
+}
+
+TEST(SourceConfig, NoSettingIsTakenAndIgnored) {
+  for (const char* text : {"source: {ca: /ca.crt}", "source: {tls: disable}",
+                           "source: {address: old, tls: disable, ca: /ca.crt}",
+                           "source: {address: old, tls: disable}\nrestore: {cluster: pg, url: 'file:///b'}"})
+    EXPECT_THAT(LoadWithSource(text).Problems(), HasSubstr("remove")) << text;
+}
+
+TEST(SourceConfig, AUrlIsRefusedWithoutItsPassword) {
+  const std::string problems =
+      LoadWithSource("source: {address: 'postgres://u:secret@old/db', tls: disable}").Problems();
+  EXPECT_THAT(problems, HasSubstr("host:port"));
+  EXPECT_THAT(problems, Not(HasSubstr("secret")));
+}
+
+}  // namespace
+}  // namespace mainstay::agent
