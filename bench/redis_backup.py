@@ -11,6 +11,7 @@ import contextlib
 import datetime
 import os
 import random
+import resource
 import statistics
 import subprocess
 import sys
@@ -31,20 +32,24 @@ THROUGHPUT_GOAL, RESTORE_GOAL, MEMORY_GOAL = 0.95, 1.5, 24
 VALUE, BATCH = 1000, 1000  # bytes of each restored value; keys of one MSET
 
 
-def write_round(primary: RecordingMember, requests: int) -> dict:
-    pids = {"server_us": primary.server_pid(), "agent_us": primary.agent.pid}
-    before = {name: procs.cpu_seconds(pid) for name, pid in pids.items()}
+def write_round(c: RecordingCluster, primary: RecordingMember, requests: int) -> dict:
+    pids = {"server_us": [primary.server_pid()], "agent_us": [primary.agent.pid], "replicas_us": [m.server_pid() for m in c.others(primary)]}
+
+    def cpu_seconds() -> "dict[str, float]":
+        client = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return {"client_us": client.ru_utime + client.ru_stime, **{name: sum(map(procs.cpu_seconds, group)) for name, group in pids.items()}}
+    before = cpu_seconds()
     said = subprocess.run(["redis-benchmark", "-h", "127.0.0.1", "-p", str(primary.pg_port), "--user", APP, "-a", PASSWORD, "-t", "set", "-c", "50", "-d", "100",
                            "-r", "100000", "-n", str(requests), "--csv"], capture_output=True, text=True, timeout=120, check=True).stdout
     return {"per_s": float(said.splitlines()[-1].split(",")[1].strip('"')),
-            **{name: round((procs.cpu_seconds(pid) - before[name]) / requests * 1e6, 2) for name, pid in pids.items()}}
+            **{name: round((seconds - before[name]) / requests * 1e6, 2) for name, seconds in cpu_seconds().items()}}
 
 
 def throughput(o: argparse.Namespace) -> dict:
     rounds: dict = {"with": [], "without": []}
     with RecordingCluster(profile="default", lag="2s", parameters=PERSISTENCE["none"], build=o.build) as c:
         url, primary = c.overrides["backup/url"], c.start().ready()
-        write_round(primary, o.requests)
+        write_round(c, primary, o.requests)
         for number in range(o.rounds):
             for name in sorted(rounds, reverse=number % 2 == 1):
                 c.reload({"backup/url": url if name == "with" else None})
@@ -53,7 +58,7 @@ def throughput(o: argparse.Namespace) -> dict:
                 c.wait(f"it is quiet {name} the recorder",
                        lambda: any(m.is_recorded() for m in c.members) == (name == "with") and not c.archive_status().get("backing_up"), 60)
                 began = time.time()
-                rounds[name].append(write_round(primary, o.requests))
+                rounds[name].append(write_round(c, primary, o.requests))
                 if name == "with" and c.claimed(time.time())[0] > began:
                     raise Failure(f"the recorder did not keep up: {c.archive_status()}")
                 print(f"  {name:8} {rounds[name][-1]}", flush=True)
@@ -127,7 +132,8 @@ def table(data: dict) -> str:
             "| | median | goal |", "|---|---|---|"]
     if rounds := data.get("throughput"):
         for key, title, form in (("per_s", "writes a second", ",.0f"), ("server_us", "µs of the primary's CPU for a write", ".1f"),
-                                 ("agent_us", "µs of its agent's CPU for a write", ".2f")):
+                                 ("agent_us", "µs of its agent's CPU for a write", ".2f"), ("replicas_us", "µs of both replicas' CPU for a write", ".1f"),
+                                 ("client_us", "µs of the client's CPU for a write", ".1f")):
             text += [row(f"{title}, {name} the recorder", [r[key] for r in rounds[name]], form) for name in ("without", "with")]
         ratios = [on["per_s"] / off["per_s"] for on, off in zip(rounds["with"], rounds["without"])]
         text.append(row(f"throughput with the recorder against without, {len(ratios)} pairs of rounds", ratios, ".2f", least=THROUGHPUT_GOAL))
@@ -145,7 +151,7 @@ def table(data: dict) -> str:
 
 def main(argv: "list[str]") -> int:
     p = argparse.ArgumentParser(prog="./dev bench --backup --engine redis", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--rounds", type=int, default=30, help="with the recorder, and as many without; single pairs differ by 10 %% (default 30)")
+    p.add_argument("--rounds", type=int, default=60, help="with the recorder, and as many without; single pairs differ by 10 %% (default 60)")
     p.add_argument("--requests", type=int, default=75_000, help="of a round (default 75000)")
     p.add_argument("--size", type=float, default=2, metavar="GB", help="of the restored data (default 2)")
     p.add_argument("--runs", type=int, default=3, help="of the restore (default 3)")
