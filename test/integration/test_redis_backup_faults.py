@@ -136,6 +136,12 @@ class Storage(RecordingCase):
                 self.assertEqual([wire.call("SET", "noise", os.urandom(100_000)), wire.call("WAIT", 1, 0)], ["OK", 1])
                 time.sleep(0.01)  # the length of the fault
 
+    @staticmethod
+    def metrics_have(c, *patterns):
+        """What the alerts read: their rules are tested on made-up series."""
+        for pattern in patterns:
+            c.wait(f"the metrics have {pattern}", lambda p=pattern: re.search(f"^{p}$", c.primary().http("/metrics")[1], re.M), c.bound, 0.3)
+
     def test_silent_within_the_spool(self):
         c = self.recording(2, storage="s3", parameters=self.SMALL)
         since = c.moment()
@@ -156,8 +162,10 @@ class Storage(RecordingCase):
             within = time.time()
             self.flood(c)
             c.wait("status names the problem", lambda: c.archive_status().get("problem"), c.bound)
+            self.metrics_have(c, "mainstay_archive_failing 1", "mainstay_archive_lag_bytes [1-9].*", "mainstay_archive_lag_seconds [1-9].*")
         self.assertEqual(c.digest_at(c.moment()), c.common_digest())
         self.status_says(c, "has a gap")
+        self.metrics_have(c, "mainstay_archive_failing 0", "mainstay_archive_gap 1", "mainstay_archive_gap_by_restore 0")
         gap = c.archive_status()["gap"]
         self.assertTrue(when <= to_time(gap["from"]) < within < to_time(gap["to"]), gap)
         self.assertGreater(c.claimed(0)[0], within)
