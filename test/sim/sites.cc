@@ -181,7 +181,9 @@ void World::PutSitesRight() {
     const Database& successor = other_->nodes_[other_->Primary()].db;
     const bool recycled =
         successor.log.end < holder.db.log.end && !HasLogFrom(holder.index, successor.log.end);
-    Move(AdminKind::kPromote, late && (sites_->ever_flagged || recycled));
+    // An old record that nobody knew to be old can take back a promotion whose token is used up.
+    const bool put_back = restored_ > 0 || other_->restored_ > 0;
+    Move(AdminKind::kPromote, late && (sites_->ever_flagged || recycled || put_back));
   }
 }
 

@@ -104,7 +104,7 @@ bool World::OtherSiteLacksEnd(int m) const {
 void World::DoCloneSource(int m) {
   if (!SavePersistentState(m, nodes_[m].engine.op.memory)) return EngineFail(m, "no space left");
   const int host = SourceHost(m);
-  if (host < 0) return EngineFail(m, "the source does not answer");
+  if (host < 0 || other_->nodes_[host].db.unopened) return EngineFail(m, "the source does not answer");
   Copy(m, other_->nodes_[host].db);
   nodes_[m].db.unopened = true;
   election::EngineDone done;
