@@ -12,6 +12,8 @@ namespace mainstay::agent {
 namespace {
 
 constexpr char kPodNameLabel[] = "statefulset.kubernetes.io/pod-name";
+// A selector cannot say "primary or standby_leader". This label changes in the same patch as the role's.
+constexpr char kLeaderLabel[] = "mainstay.io/leader";
 constexpr size_t kMaxLabelsBytes = 1 << 16;
 
 // A label's key as the last part of a JSON pointer.
@@ -59,7 +61,8 @@ std::optional<std::string> KubePodApi::MountedRole() {
 
 absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role, MonoTime deadline) {
   const Json value = role.empty() ? Json(nullptr) : Json(role);
-  const Json patch = {{"metadata", {{"labels", {{options_.role_label, value}}}}}};
+  const Json leader = role == "primary" || role == "standby_leader" ? Json("true") : Json(nullptr);
+  const Json patch = {{"metadata", {{"labels", {{options_.role_label, value}, {kLeaderLabel, leader}}}}}};
   const kube::Result result =
       client_->Patch(Pod(pod), kube::PatchType::kMerge, patch, {.deadline = deadline});
   if (result.ok() && pod == options_.pod && labelled_uid_.empty())
@@ -69,8 +72,12 @@ absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role
 
 absl::Status KubePodApi::RemoveRoleLabel(const std::string& pod, const std::string& role, MonoTime deadline) {
   const std::string path = "/metadata/labels/" + Escaped(options_.role_label);
-  const Json patch =
-      Json::array({{{"op", "test"}, {"path", path}, {"value", role}}, {{"op", "remove"}, {"path", path}}});
+  const std::string leader = "/metadata/labels/" + Escaped(kLeaderLabel);
+  // An older agent's pod lacks the second label, and removing what is not there fails: so add it first.
+  const Json patch = Json::array({{{"op", "test"}, {"path", path}, {"value", role}},
+                                  {{"op", "remove"}, {"path", path}},
+                                  {{"op", "add"}, {"path", leader}, {"value", "true"}},
+                                  {{"op", "remove"}, {"path", leader}}});
   const kube::Result result = client_->Patch(Pod(pod), kube::PatchType::kJson, patch, {.deadline = deadline});
   if (result.ok() || result.error.code != 422) return OfPod(result);
   // 422 means that the label has another value, or that a policy or webhook refused the change. Read the pod

@@ -28,7 +28,8 @@ class PodApi {
   virtual absl::StatusOr<std::string> GetRole(const std::string& pod, MonoTime deadline) = 0;
   // The own pod's, as the kubelet last wrote it to a file. It costs no request. Nothing: there is no such file.
   virtual std::optional<std::string> MountedRole() = 0;
-  // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone.
+  // Sets the role label; an empty `role` removes it. Returns OK if the pod is gone. The label
+  // mainstay.io/leader comes and goes with the roles `primary` and `standby_leader`, here and below.
   virtual absl::Status SetRole(const std::string& pod, const std::string& role, MonoTime deadline) = 0;
   // Removes the label if its value is `role`. Returns OK if it has another value or the pod is gone.
   virtual absl::Status RemoveRoleLabel(const std::string& pod, const std::string& role,

@@ -72,6 +72,24 @@ TEST_F(PodApi, ARefusedLabelRemovalIsAnError) {
   EXPECT_FALSE(RemoveRoleLabel(Answer(404, "404 page not found"), "").ok()) << "a proxy's";
 }
 
+TEST_F(PodApi, OnlyAHolderHasTheLabelThatAnotherSiteFollows) {
+  Serve([](FakeServer::Connection& c) {
+    // The refusal's text hands the patch back to the test.
+    for (std::string r; !(r = c.Request()).empty();) {
+      const Json status = {{"kind", "Status"}, {"code", 403}, {"message", r.substr(r.find("\r\n\r\n") + 4)}};
+      c.Send(Answer(403, status.dump()));
+    }
+  });
+  agent::KubePodApi api(&Make(),
+                        {.ns = "db", .pod = "pg-0", .uid = "u", .role_label = "role", .service = ""});
+  for (const char* role : {"primary", "standby_leader"})
+    EXPECT_THAT(api.SetRole("pg-0", role, In(5s)).ToString(), HasSubstr(R"("mainstay.io/leader":"true")"));
+  for (const char* role : {"replica", ""})
+    EXPECT_THAT(api.SetRole("pg-0", role, In(5s)).ToString(), HasSubstr(R"("mainstay.io/leader":null)"));
+  EXPECT_THAT(api.RemoveRoleLabel("pg-1", "primary", In(5s)).ToString(),
+              HasSubstr(R"({"op":"remove","path":"/metadata/labels/mainstay.io~1leader"})"));
+}
+
 TEST_F(PodApi, AServiceThatStaysPinnedIsNoMissingRight) {
   const auto service = [](const std::string& selector) {
     return Answer(200, R"({"kind":"Service","metadata":{"name":"pg","resourceVersion":"7","uid":"u"},)"
