@@ -1,11 +1,13 @@
 // `status`, `promote` and `demote` in a cluster that follows a source.
 #include <gmock/gmock.h>
+#include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
 #include <thread>
 
 #include "agent/ctl/cluster.h"
 #include "lib/base/json.h"
+#include "mainstay/v1/agent.grpc.pb.h"
 #include "test/unit/ctl/cluster3.h"
 
 namespace mainstay::ctl {
@@ -221,6 +223,38 @@ TEST_F(Following, TheTimeToThinkIsNotTakenFromTheAgent) {
   EXPECT_EQ(Main({"demote", "--timeout", "10s", "--address", Address("a")}, p), kExitOk) << out.str();
   ASSERT_THAT(Commands(), SizeIs(1));
   EXPECT_GT(Commands()[0].deadline - answered, std::chrono::milliseconds(8500));
+}
+
+// It leads, and answers Promote as gRPC answers an unknown method.
+class OlderAgent : public v1::Agent::CallbackService {
+  grpc::ServerUnaryReactor* GetStatus(grpc::CallbackServerContext* context, const v1::StatusRequest*,
+                                      v1::Status* out) override {
+    out->set_member("a");
+    out->set_role(v1::ROLE_PRIMARY);
+    out->mutable_lock()->mutable_remaining()->set_seconds(5);
+    grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+    reactor->Finish(grpc::Status::OK);
+    return reactor;
+  }
+  grpc::ServerUnaryReactor* Promote(grpc::CallbackServerContext* context, const v1::PromoteRequest*,
+                                    v1::AdminReply*) override {
+    grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+    reactor->Finish({grpc::StatusCode::UNIMPLEMENTED, ""});
+    return reactor;
+  }
+};
+
+TEST_F(Following, AnOlderAgentIsNamedWithTheRemedy) {
+  OlderAgent older;
+  int port = 0;
+  grpc::ServerBuilder builder;
+  builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(), &port).RegisterService(&older);
+  const std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  ASSERT_NE(server, nullptr);
+  const Result r = Invoke({"promote", "--address", "127.0.0.1:" + std::to_string(port)});
+  EXPECT_EQ(r.code, kExitUsage);
+  EXPECT_THAT(r.err,
+              HasSubstr("is older than this command line and cannot do it; nothing was done. Upgrade"));
 }
 
 }  // namespace
