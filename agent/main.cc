@@ -12,6 +12,7 @@
 #include "agent/backup/worker_process.h"
 #include "agent/coordinator/coordinator.h"
 #include "agent/ctl/ctl.h"
+#include "agent/ctl/source_verbs.h"
 #include "agent/http/metrics_docs.h"
 #include "agent/postgres/builder.h"
 #include "agent/rabbitmq/agent.h"
@@ -19,6 +20,7 @@
 #include "agent/runtime/base/process.h"
 #include "agent/secrets_job/job.h"
 #include "agent/sidecar/sidecar.h"
+#include "agent/source/verbs.h"
 #include "lib/engine/description.h"
 #include "lib/engine/postgres/libpq_environment.h"
 
@@ -84,7 +86,7 @@ int main(int argc, char** argv) {
   program.run_agent = RunAgent;
   program.run_coordinator = mainstay::agent::RunCoordinator;
   program.run_backup = mainstay::ctl::RunBackupVerb;
-  const int code = mainstay::ctl::Main({argv + 1, argv + argc}, program);
+  const int code = mainstay::ctl::Main({argv + 1, argv + argc}, program, mainstay::ctl::RunSourceVerb);
   std::cout.flush();
   return code;
 }

@@ -17,6 +17,25 @@ namespace {
 constexpr int64_t kGrace = kSecond;            // SIGTERM to SIGKILL
 constexpr int64_t kLastOutput = 200 * kMilli;  // wait after the exit, if another process holds the pipe
 
+// Makes the file of --input=FILE the standard input, and takes that option out. Returns the new count.
+size_t TakeInput(const char** argv, size_t argc) {
+  constexpr char kInput[] = "--input=";
+  size_t kept = 0;
+  for (size_t i = 0; i < argc; ++i) {
+    if (strncmp(argv[i], kInput, sizeof kInput - 1) != 0) {
+      argv[kept++] = argv[i];
+      continue;
+    }
+    const char* file = argv[i] + sizeof kInput - 1;
+    const int fd = open(file, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || dup2(fd, 0) < 0) {
+      Complain("cannot read ", file);
+      _exit(126);
+    }
+  }
+  return kept;
+}
+
 // In the child.
 [[noreturn]] void ExecTool(const Options& o, wire::Mode mode, pid_t shim, const ToolSpec& spec,
                            const wire::ToolRequest& request, int null, int out, int err) {
@@ -46,6 +65,7 @@ constexpr int64_t kLastOutput = 200 * kMilli;  // wait after the exit, if anothe
     argv[argc++] = "-c";
     argv[argc++] = "lc_messages=C";
   }
+  if (spec.tool == wire::Tool::kRecover) argc = TakeInput(argv, argc);
   argv[argc] = nullptr;
   const char* env[kMaxEnv + 3];
   size_t n = ToolEnvironment(o, spec.tool, env);

@@ -91,8 +91,10 @@ constexpr Option kChecksums[] = {
 // database.
 constexpr Option kPostgresC[] = {{"-D", "", Value::kPath}, {"-C", "", Value::kWord}};
 // Single-user mode with no input: postgres recovers as recovery.signal says, writes a checkpoint and exits.
-// Never allowed in the database's own directory.
-constexpr Option kRecover[] = {{"", "--single", Value::kNone}, {"-D", "", Value::kSibling}};
+// Never allowed in the database's own directory. --input=FILE is the shim's own: the statements with which
+// `mainstay source check` asks an empty cluster how this image sorts and what it has installed.
+constexpr Option kRecover[] = {
+    {"", "--single", Value::kNone}, {"-D", "", Value::kSibling}, {"", "--input", Value::kSibling}};
 // An unknown directive that is parsed last: the server exits there, or at an earlier line that it rejects.
 constexpr Option kRedisCheck[] = {{"", "--mainstay-check", Value::kNone}};
 constexpr Option kVerifybackup[] = {

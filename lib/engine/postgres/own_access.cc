@@ -83,7 +83,26 @@ constexpr char kFunctions[] =
     "\"pg_catalog.pg_read_binary_file(text)\","
     "\"pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)\"}";
 
+std::vector<std::string> ParametersOfMissing(const Options& o) {
+  const std::string& repl = o.replication_role;
+  return {NameArray({o.agent_role, repl}), kFunctions, repl, kSettings, o.superuser, kReplicationSettings};
+}
+
 }  // namespace
+
+UserSpec AgentRole(const Options& options) {
+  return {.name = options.agent_role, .connection_limit = 8, .member_of = {"pg_monitor"}};
+}
+
+UserSpec ReplicationRole(const Options& options) {
+  return {.name = options.replication_role, .replication = true};
+}
+
+const char* RewindFunctions() { return kFunctions; }
+
+absl::StatusOr<std::string> MissingRightsSql(const Options& options) {
+  return WithLiterals(kMissing, ParametersOfMissing(options));
+}
 
 struct OwnAccess::Own {
   UserSpec spec;
@@ -137,10 +156,7 @@ absl::Status OwnAccess::KeepRole(const Run& run, const Verify& verify, const Own
 }
 
 absl::Status OwnAccess::KeepRights(const Run& run) {
-  const std::string& repl = options_->replication_role;
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const Rows missing, run(kMissing, {NameArray({options_->agent_role, repl}), kFunctions, repl, kSettings,
-                                         options_->superuser, kReplicationSettings}));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows missing, run(kMissing, ParametersOfMissing(*options_)));
   absl::Status first;
   for (int i = 0; i < missing.size(); ++i) {
     const absl::Status done = run(missing.text(i, 0).c_str(), {}).status();
@@ -163,9 +179,8 @@ absl::Status OwnAccess::Keep(const Run& run, const Verify& verify, MonoTime now)
     read = LoadPasswords(*options_);
   }
   MAINSTAY_ASSIGN_OR_RETURN(const Passwords passwords, std::move(read));
-  std::vector<Own> all = {
-      {{.name = options_->agent_role, .connection_limit = 8, .member_of = {"pg_monitor"}}, passwords.agent},
-      {{.name = options_->replication_role, .replication = true}, passwords.replication}};
+  std::vector<Own> all = {{AgentRole(*options_), passwords.agent},
+                          {ReplicationRole(*options_), passwords.replication}};
   if (by_password_) {
     all.push_back({{.name = options_->superuser,
                     .superuser = true,

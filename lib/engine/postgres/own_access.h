@@ -23,6 +23,14 @@
 
 namespace mainstay::engine::postgres {
 
+// What OwnAccess keeps. An outside source needs the same (source_prepare.h).
+UserSpec AgentRole(const Options& options);
+UserSpec ReplicationRole(const Options& options);
+const char* RewindFunctions();  // an array of signatures
+// A superuser's query for the statements that repair grants and role settings. The second column is "" unless
+// the statement undoes what a user chose. The settings get the values that the session has.
+absl::StatusOr<std::string> MissingRightsSql(const Options& options);
+
 class OwnAccess {
  public:
   static constexpr Duration kEvery = std::chrono::seconds(5);

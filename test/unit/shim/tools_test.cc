@@ -87,6 +87,8 @@ TEST(ToolsTest, RecoversBesideTheDatabaseOnly) {
   // Without --single it would be a server.
   EXPECT_EQ(Check(Tool::kRecover, {"-D", "/vol/pg/data.earlier"}), -1);
   EXPECT_EQ(Check(Tool::kRecover, {"--single", "-D", "/vol/pg/data.earlier", "-c", "restore_command=x"}), 3);
+  EXPECT_TRUE(Ok(Tool::kRecover, {"--single", "-D", "/vol/pg/data.check", "--input=/vol/pg/data.check.sql"}));
+  EXPECT_EQ(Check(Tool::kRecover, {"--single", "-D", "/vol/pg/data.check", "--input=/vol/pg/other.sql"}), 3);
 }
 
 TEST(ToolsTest, InitScriptsAreNotTheCallersChoice) {

@@ -1,0 +1,39 @@
+#include "agent/ctl/source_verbs.h"
+
+#include <ostream>
+
+namespace mainstay::ctl {
+
+void AddSourceVerbs(Grammar* root, CommandLine* p) {
+  Grammar* source =
+      root->AddVerb("source", "prepare and check the outside server that a cluster is to follow");
+  const auto add = [&](const char* name, const char* help) {
+    Grammar* app = source->AddVerb(name, help);
+    app->Add("--config", &p->common.config_file, "the agent's configuration file");
+    app->Add("--set", &p->agent.sets, "path=value, overrides file and environment; repeatable");
+    return app;
+  };
+  add("prepare", "print the SQL that creates Mainstay's roles at the source, and its lines of pg_hba.conf");
+  add("check", "list what would go wrong with a copy of the source; changes nothing")
+      ->Add("--timeout", &p->timeout, "how long to wait, such as 5m")
+      .ShowDefault();
+}
+
+int StartSourceVerb(const CommandLine& p, const Program& program, SourceVerbs run) {
+  const auto refuse = [&](const char* why) {
+    *program.err << "mainstay " << p.verb << ": " << why << "\n";
+    return kExitUsage;
+  };
+  AgentFlags flags = p.agent;
+  flags.config_file = FindConfigFile(p.common, program);
+  if (flags.config_file.empty() && flags.sets.empty())
+    return refuse("this needs the configuration of a member of the new cluster; add --config FILE");
+  agent::ConfigSource source;
+  agent::LoadedConfig loaded;
+  if (!LoadAndReport(flags, program, &source, &loaded)) return kExitUsage;
+  if (!loaded.config.engine->has_source) return refuse("this is for PostgreSQL only");
+  if (run == nullptr) return refuse("this program was built without PostgreSQL's client library");
+  return run(p.verb, loaded.config, p.common.timeout, program);
+}
+
+}  // namespace mainstay::ctl

@@ -1,0 +1,124 @@
+// The source's check (source_check.h): the roles and grants that a copy cannot create for itself, and the
+// passwords that would stop working.
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/accounts.h"
+#include "lib/engine/postgres/conf/account_plan.h"
+#include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/own_access.h"
+#include "lib/engine/postgres/scram.h"
+#include "lib/engine/postgres/source_check_survey.h"
+#include "lib/engine/postgres/sql/risks.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+// $1: the agent's role. $2: pg_rewind's functions. $3: also what only `source prepare` grants.
+constexpr char kSourceLacks[] =
+    "SELECT 'the role ' || $1::text WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = $1::text)"
+    " UNION ALL SELECT concat(what, ' for ', rolname) FROM pg_roles r, LATERAL (VALUES ('LOGIN', "
+    "rolcanlogin),"
+    " ('pg_monitor', pg_has_role(r.oid, 'pg_monitor', 'USAGE')),"
+    " ('CONNECT on the database postgres', has_database_privilege(r.oid, 'postgres', 'CONNECT'))) v(what, "
+    "has)"
+    " WHERE rolname = $1::text AND NOT has"
+    " UNION ALL SELECT 'REPLICATION for ' || rolname FROM pg_roles"
+    " WHERE rolname = current_user AND NOT (rolreplication OR rolsuper)"
+    " UNION ALL SELECT concat(g, ' for ', current_user) FROM "
+    "unnest('{pg_read_all_settings,pg_read_all_stats}'"
+    "::name[]) g WHERE $3::bool AND NOT pg_has_role(g, 'USAGE')"
+    " UNION ALL SELECT concat('EXECUTE on ', f, ' for ', current_user) FROM unnest($2::text[]) f"
+    " WHERE NOT has_function_privilege(f, 'EXECUTE')";
+constexpr char kSourceSuperuser[] = "SELECT rolsuper, rolcanlogin FROM pg_roles WHERE rolname = $1::text";
+constexpr char kSeesVerifiers[] =
+    "SELECT has_column_privilege('pg_authid', 'rolpassword', 'SELECT')"
+    " AND has_column_privilege('pg_authid', 'rolname', 'SELECT')";
+constexpr char kSourceVerifier[] = "SELECT rolpassword FROM pg_authid WHERE rolname = $1::text";
+
+absl::StatusOr<std::vector<std::string>> NamesAtSource(SourceSurvey* s, absl::string_view from) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, s->Sql(absl::StrCat("SELECT ", HexOfBytes("rolname"), from,
+                                                                 " ORDER BY rolname LIMIT 1000")));
+  std::vector<std::string> out;
+  for (int i = 0; i < rows.size(); ++i) out.push_back(BytesOf(rows, i, 0));
+  return out;
+}
+
+absl::Status SurveyRoles(SourceSurvey* s) {
+  const Options& o = s->input.options;
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            s->Sql(kSourceLacks, {o.agent_role, RewindFunctions(), s->mainstay ? "f" : "t"}));
+  std::vector<std::string> lacks;
+  for (int i = 0; i < rows.size(); ++i) lacks.push_back(rows.text(i, 0));
+  if (!lacks.empty()) {
+    s->Problem(
+        absl::StrCat("The source lacks ", SomeOf(lacks)),
+        s->mainstay ? "Give both clusters the same postgresql.agent_role and replication_role" : kRunPrepare);
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows superuser, s->Sql(kSourceSuperuser, {o.superuser}));
+  if (superuser.truth(0, 0) && superuser.truth(0, 1)) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> others,
+                            NamesAtSource(s, " FROM pg_roles WHERE rolsuper AND rolcanlogin"));
+  s->Problem(absl::StrCat("postgresql.superuser is ", o.superuser, ", but at the source that role ",
+                          superuser.size() == 0   ? "does not exist"
+                          : superuser.truth(0, 0) ? "may not log in"
+                                                  : "is not a superuser"),
+             absl::StrCat("Set postgresql.superuser to one of the source's: ", SomeOf(others)));
+  return absl::OkStatus();
+}
+
+// Without an entry in /etc/passwd the agent logs in by password, and a copy has the source's passwords.
+absl::Status SurveyOwnPasswords(SourceSurvey* s) {
+  const Options& o = s->input.options;
+  MAINSTAY_ASSIGN_OR_RETURN(const Passwords passwords, LoadPasswords(o));
+  for (const auto& [role, password] :
+       {std::pair(o.superuser, passwords.superuser), std::pair(o.agent_role, passwords.agent)}) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows stored, s->Sql(kSourceVerifier, {role}));
+    if (stored.size() == 0 || ScramMatches(stored.text(0, 0), password)) continue;
+    s->Problem(absl::StrCat("The agent's user has no entry in /etc/passwd, so it logs in as ", role,
+                            " by password, but the source has no SCRAM verifier of that password"),
+               role == o.agent_role ? kRunPrepare
+                                    : "Put that role's password at the source into postgresql.password_file");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status SurveyPasswords(SourceSurvey* s) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows sees, s->Sql(kSeesVerifiers));
+  if (!sees.truth(0, 0)) {
+    s->NotChecked("The passwords of the source's roles, which the replication role may not read",
+                  "They are checked on the copy, before `mainstay promote`");
+    return absl::OkStatus();
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::vector<std::string> md5,
+      NamesAtSource(s,
+                    " FROM pg_roles JOIN (SELECT rolname FROM pg_authid WHERE rolpassword"
+                    " LIKE 'md5%') a USING (rolname) WHERE rolcanlogin"));
+  if (!md5.empty() && !AcceptsMd5Hashes(s->input.settings.hba)) {
+    s->Warn(absl::StrCat("These roles could not log in here, because their passwords are stored as md5: ",
+                         SomeOf(md5)),
+            "Set them again at the source with password_encryption = 'scram-sha-256', or add "
+            "`host all all all md5` to postgresql.hba");
+  }
+  for (const UserSpec& user : s->input.settings.users) {
+    if (user.password_file.empty()) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows stored, s->Sql(kSourceVerifier, {user.name}));
+    if (!ReplacesPassword(user, stored.text(0, 0))) continue;
+    s->Warn(absl::StrCat(user.password_file, " does not hold the password that the role ", user.name,
+                         " has at the source, so `mainstay promote` would refuse"),
+            "Put that password into the file, or remove the role's password_file from postgresql.users");
+  }
+  return s->input.by_password ? SurveyOwnPasswords(s) : absl::OkStatus();
+}
+
+}  // namespace
+
+void SurveyAccess(SourceSurvey* survey) {
+  survey->Attempted("Mainstay's roles and grants", SurveyRoles(survey));
+  survey->Attempted("The passwords of the source's roles", SurveyPasswords(survey));
+}
+
+}  // namespace mainstay::engine::postgres
