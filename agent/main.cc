@@ -12,7 +12,6 @@
 #include "agent/backup/worker_process.h"
 #include "agent/coordinator/coordinator.h"
 #include "agent/ctl/ctl.h"
-#include "agent/ctl/source_verbs.h"
 #include "agent/http/metrics_docs.h"
 #include "agent/postgres/builder.h"
 #include "agent/rabbitmq/agent.h"
@@ -86,7 +85,8 @@ int main(int argc, char** argv) {
   program.run_agent = RunAgent;
   program.run_coordinator = mainstay::agent::RunCoordinator;
   program.run_backup = mainstay::ctl::RunBackupVerb;
-  const int code = mainstay::ctl::Main({argv + 1, argv + argc}, program, mainstay::ctl::RunSourceVerb);
+  program.run_source = mainstay::ctl::RunSourceVerb;
+  const int code = mainstay::ctl::Main({argv + 1, argv + argc}, program);
   std::cout.flush();
   return code;
 }

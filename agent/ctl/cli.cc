@@ -114,7 +114,7 @@ std::optional<int> RunLocalVerb(const CommandLine& p, const Program& program) {
   return kExitOk;
 }
 
-int Dispatch(CommandLine p, const Program& program, SourceVerbs run_source) {
+int Dispatch(CommandLine p, const Program& program) {
   const auto timeout = agent::schema::ParseDurationText(p.timeout);
   if (!timeout || *timeout < std::chrono::milliseconds(10) || *timeout > std::chrono::minutes(9)) {
     *program.err << "mainstay: --timeout " << p.timeout
@@ -125,7 +125,7 @@ int Dispatch(CommandLine p, const Program& program, SourceVerbs run_source) {
   if (absl::StartsWith(p.verb, "context "))
     return RunContextVerb(p.verb.substr(8), p.context, p.common, program);
   if (IsBackupVerb(p.verb)) return program.run_backup(p.verb, p.backup, p.common, program);
-  if (absl::StartsWith(p.verb, "source ")) return StartSourceVerb(p, program, run_source);
+  if (absl::StartsWith(p.verb, "source ")) return StartSourceVerb(p, program);
   if (const std::optional<int> code = RunLocalVerb(p, program)) return *code;
   if (const absl::Status status = ApplyContext(&p.common, program); !status.ok()) {
     *program.err << "mainstay: " << std::string(status.message()) << "\n";
@@ -160,10 +160,6 @@ bool UseColour(const Program& program) {
 }
 
 int Main(const std::vector<std::string>& arguments, const Program& program) {
-  return Main(arguments, program, nullptr);
-}
-
-int Main(const std::vector<std::string>& arguments, const Program& program, SourceVerbs run_source) {
   // A script that only wants the version should not pay for the grammar.
   if (arguments.size() == 1 && (arguments[0] == "version" || arguments[0] == "--version")) {
     *program.out << "mainstay " << program.version << "\n";
@@ -176,7 +172,7 @@ int Main(const std::vector<std::string>& arguments, const Program& program, Sour
   const ParseResult result =
       ParseArguments(BuildGrammar(&parsed), arguments, program.out, program.err, &parsed.verb);
   if (result != ParseResult::kParsed) return result == ParseResult::kPrintedHelp ? kExitOk : kExitUsage;
-  return Dispatch(std::move(parsed), program, run_source);
+  return Dispatch(std::move(parsed), program);
 }
 
 }  // namespace mainstay::ctl

@@ -43,6 +43,9 @@ struct Program {
   std::function<int(const agent::CoordinatorSettings&, const agent::ConfigSource&)> run_coordinator;
   // Runs `backup ...` and `restore` (agent/backup/verbs). Must be set for these verbs.
   int (*run_backup)(const std::string& verb, const BackupFlags&, CommonFlags, const Program&) = nullptr;
+  // Runs `source ...` (agent/source), with a valid configuration of PostgreSQL.
+  int (*run_source)(const std::string& verb, const agent::Config&, Duration timeout,
+                    const Program&) = nullptr;
 };
 
 // `arguments` without the program's name.

@@ -148,7 +148,7 @@ std::string SourceText(const Cluster& cluster) {
     return "this cluster follows a source, but none is configured: set source.address, or run `mainstay "
            "promote`";
   if (source.handed_over())
-    return absl::StrCat("handed over to ", address, ", and waiting for `mainstay promote` there");
+    return absl::StrCat("handed over to ", address, ", and waiting for its promotion");
   if (cluster.follows() && !cluster.leader_answers)
     return absl::StrCat("follows ", address,
                         cluster.leader.empty() ? ", not streaming" : "; whether it streams is not known");

@@ -19,7 +19,7 @@ void AddSourceVerbs(Grammar* root, CommandLine* p) {
       .ShowDefault();
 }
 
-int StartSourceVerb(const CommandLine& p, const Program& program, SourceVerbs run) {
+int StartSourceVerb(const CommandLine& p, const Program& program) {
   const auto refuse = [&](const char* why) {
     *program.err << "mainstay " << p.verb << ": " << why << "\n";
     return kExitUsage;
@@ -32,8 +32,9 @@ int StartSourceVerb(const CommandLine& p, const Program& program, SourceVerbs ru
   agent::LoadedConfig loaded;
   if (!LoadAndReport(flags, program, &source, &loaded)) return kExitUsage;
   if (!loaded.config.engine->has_source) return refuse("this is for PostgreSQL only");
-  if (run == nullptr) return refuse("this program was built without PostgreSQL's client library");
-  return run(p.verb, loaded.config, p.common.timeout, program);
+  if (program.run_source == nullptr)
+    return refuse("this program was built without PostgreSQL's client library");
+  return program.run_source(p.verb, loaded.config, p.common.timeout, program);
 }
 
 }  // namespace mainstay::ctl

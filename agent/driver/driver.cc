@@ -74,7 +74,8 @@ Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentSta
       admin_(
           parts.loop, [this](const rpc::AdminCommand& command) { BeginAdmin(command); },
           [this](const rpc::AdminCommand& command, const rpc::AdminAnswer& answer) {
-            journal_.AdminEnded(rpc::ToString(command.verb), command.id, answer.status, answer.message);
+            journal_.AdminEnded(command.dry_run ? "dry-run" : rpc::ToString(command.verb), command.id,
+                                answer.status, answer.message);
           }),
       pod_end_(parts.loop, parts.publisher,
                {.unwell = [this] { return UnhealthyMembers(); },

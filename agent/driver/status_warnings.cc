@@ -82,8 +82,10 @@ std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime 
            "lost.";
   }
   if (now < election::NextOpeningAt(s)) {
-    return "There is no primary: the last " + std::to_string(s.view->failed_openings.size()) +
-           " promotions failed. The next try is in " +
+    const std::string failed = std::to_string(s.view->failed_openings.size());
+    return (SiteOf(s).following ? "There is no standby leader: the last " + failed + " attempts"
+                                : "There is no primary: the last " + failed + " promotions") +
+           " failed. The next try is in " +
            std::to_string((election::NextOpeningAt(s) - now) / std::chrono::seconds(1) + 1) +
            " s; run `mainstay failover` to try now.";
   }
@@ -104,8 +106,7 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
   if (!s.set->has_source) {
     rpc::Warn(v, Topic::kWrites,
               "This cluster follows a source, but source.address is not set. Set it again, or open the "
-              "cluster with "
-              "`mainstay promote --accept-loss`.");
+              "cluster with `mainstay promote --accept-loss`.");
   } else if (!site.following && source.state == SourceState::kWritable) {
     rpc::Warn(
         v, Topic::kOther,
@@ -121,8 +122,7 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
               "demote` to hand back.");
   } else if (v->source->handed_over && source.state != SourceState::kWritable) {
     rpc::Warn(v, Topic::kWrites,
-              "This cluster has handed over, and has not seen the source accept writes since. Run `mainstay "
-              "promote` there.");
+              "This cluster has handed over, and has not seen the source accept writes since. Promote it.");
   }
   if (!s.set->has_source || !site.following || source.streaming) return;
   const bool failed = extras.failure.operation == "follow_source";

@@ -156,11 +156,15 @@ std::optional<rpc::SourceView> Source(const State& s, const engine::Details& det
   const election::Site& site = SiteOf(s);
   if (!s.set->has_source && !site.following) return std::nullopt;
   const election::SourceReport& source = s.db.source;
-  rpc::SourceView out{.address = details.source_address,
-                      .following = site.following,
-                      .handed_over = site.following && site.end != 0 && !site.successor.empty(),
-                      .state = source.state,
-                      .streaming = source.streaming};
+  // A source that is not Mainstay gets no token. It has been promoted once the log has grown.
+  const bool awaits_other = !source.mainstay && source.state == election::SourceState::kClosed &&
+                            !site.superseded && s.db.offset <= site.end;
+  rpc::SourceView out{
+      .address = details.source_address,
+      .following = site.following,
+      .handed_over = site.following && site.end != 0 && (!site.successor.empty() || awaits_other),
+      .state = source.state,
+      .streaming = source.streaming};
   // After a fork the positions are of two logs.
   const bool same_log = source.streaming || !s.db.streaming_from.empty();
   if (site.following && source.offset != 0 && same_log)

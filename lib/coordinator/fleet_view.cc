@@ -51,7 +51,7 @@ std::string Trouble(const ClusterState& cluster, const Member& m) {
 std::string SourceTrouble(const ClusterState& cluster) {
   if (!cluster.following || cluster.leader == nullptr) return "";
   const v1::SourceStatus& source = cluster.leader->status()->source();
-  if (source.handed_over()) return "it has handed over, and waits for `mainstay promote` at the source";
+  if (source.handed_over()) return "it has handed over, and waits for the promotion of the source";
   return source.streaming() ? "" : absl::StrCat(cluster.leader->name, " is not streaming from the source");
 }
 

@@ -208,10 +208,10 @@ void ActSwitchoverSeen(Context& c) {
   const Name now = c.s.view->holder_name;
   const Name target = c.s.admin->target;
   const bool good = target.empty() || now == target;
+  const std::string is = c.s.view->site.following ? " is the standby leader" : " is the primary";
   c.facts = now;
-  FinishAdminRequest(
-      c, good ? AdminStatus::kDone : AdminStatus::kFailed,
-      good ? now + " is the primary now" : target + " did not take over; " + now + " is the primary");
+  FinishAdminRequest(c, good ? AdminStatus::kDone : AdminStatus::kFailed,
+                     good ? now + is + " now" : target + " did not take over; " + now + is);
 }
 
 bool SwitchoverRolledBack(const Context& c) {

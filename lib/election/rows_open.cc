@@ -137,7 +137,9 @@ void ActPrimary(Context& c) {
   c.out.push_back(Notify{"", true, false});
   if (RestoreAt(s, Restore::Step::kOpen)) EndRestore(c, "");
   if (AdminIs(s, AdminKind::kFailover))
-    FinishAdminRequest(c, AdminStatus::kDone, c.set().self.name + " is the primary now");
+    FinishAdminRequest(
+        c, AdminStatus::kDone,
+        c.set().self.name + (s.standby_leader ? " is the standby leader now" : " is the primary now"));
 }
 
 // Fenced or shutting down before the database was opened. The log has not grown since this member won the

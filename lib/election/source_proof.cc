@@ -35,12 +35,14 @@ std::string RefuseWithoutToken(const Site& own, const SourceFindings& f) {
 std::string RefuseWithoutStop(const SourceFindings& f, bool said_stopped) {
   if (!f.ends_clean)
     return "the log does not end with a clean shutdown of the source, so its last writes may be missing; "
-           "start "
-           "the source, wait until `mainstay status` shows no lag, and stop it cleanly";
+           "start the source, wait until `mainstay status` shows no lag, and stop it cleanly";
   if (said_stopped || f.follows_us) return "";
+  if (f.source.state == SourceState::kClosed)
+    return "the source is a standby, but does not stream from this cluster; see its log, its "
+           "primary_conninfo "
+           "and primary_slot_name, and postgresql.hba here";
   return "the log ends with a clean shutdown, but the source may have been started again; make it a replica "
-         "of "
-         "this cluster, or make sure that it stays down and add --source-stopped";
+         "of this cluster, or make sure that it stays down and add --source-stopped";
 }
 
 std::string RefuseWithoutProof(const State& s, const SourceFindings& f) {

@@ -161,7 +161,8 @@ class PatroniSet:
             p = self.primary()
             if p is None or p.postmaster_pid() is None:
                 return None
-            streams = json.loads(p.http("/patroni")[1] or "{}").get("replication", [])
+            names = {m.name for m in self.members}
+            streams = [s for s in json.loads(p.http("/patroni")[1] or "{}").get("replication", []) if s["application_name"] in names]
             synchronous = any(m.http("/synchronous")[0] == 200 for m in self.members if m is not p)
             complete = len([s for s in streams if s["state"] == "streaming"]) == len(self.members) - 1
             return p if complete and synchronous and any(s["sync_state"] in ("sync", "quorum") for s in streams) else None

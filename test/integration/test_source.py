@@ -6,9 +6,11 @@ from source_sites import SourceCase, assert_nothing_lost, swap
 
 class Moving(SourceCase):
     def test_in_from_a_plain_server_and_back(self):
-        site, old = self.beside_plain(archive_mode="on", archive_command="true", timezone="Asia/Tokyo", datestyle="iso, dmy")
+        site, old = self.beside_plain(archive_mode="on", archive_command="true", timezone="Asia/Tokyo", datestyle="iso, dmy",
+                                      wal_level="logical", standard_conforming_strings="off")
         load = self.writes_to(old, *site.members)
-        site.source_verb("check")
+        old.superuser("SELECT pg_create_logical_replication_slot('consumer', 'test_decoding')")
+        self.assertRegex(site.source_verb("check").stdout, "(?s)slots are not copied: consumer.* 0 not checked")
         leader = site.start().wait_following()
         site.wait_green()
         self.assertEqual(old.superuser("SELECT ssl FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"), "t")
@@ -28,9 +30,11 @@ class Moving(SourceCase):
         site.wait_writes(load, 20)
         site.wait_ready()
         site.wait_green()
-        site.wait("its slot at the source is gone", lambda: old.superuser("SELECT count(*) FROM pg_replication_slots") == "0", 60)
+        self.assertEqual(site.primary().superuser("SHOW wal_level"), "logical")
+        site.wait("its slot at the source is gone", lambda: old.superuser("SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'physical'") == "0", 60)
 
         self.assertIn("promote the source now", site.ask("demote").stdout)
+        site.wait_warning("has handed over")
         old.superuser("SELECT pg_promote()")
         site.wait_writes(load, 20)
         site.wait_following()

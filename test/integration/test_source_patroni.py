@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import signal
 import unittest
 import urllib.request
 
@@ -50,7 +51,14 @@ class FromPatroni(SourceCase):
         for m in site.members:
             m.write_config()
             site.ask("reload", m.name)
+        # By itself Patroni would stop its leader without a shutdown checkpoint, and rewind it.
+        old = patroni.wait_ready()
+        configure(patroni, {"pause": True})
+        patroni.wait("it is paused", lambda: all(json.loads(m.http("/patroni")[1]).get("pause") for m in patroni.members), 60)
+        os.kill(old.postmaster_pid(), signal.SIGINT)  # pg_ctl stop
+        patroni.wait("its leader has stopped", lambda: old.postmaster_pid() is None, 60)
         configure(patroni, {"standby_cluster": {"host": "127.0.0.1", "port": leader.pg_port}})
+        configure(patroni, {"pause": None})
         site.wait("Patroni follows", lambda: site.ask("promote", "--dry-run", check=False).returncode == 0, 120, 0.5)
         site.ask("promote")
         site.wait_writes(load, 20)

@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 """A cluster follows a plain PostgreSQL while things go wrong there, here and between them."""
+import contextlib
 import os
+
+import psycopg2
 
 import pki
 from base import main
 from harness import APP
 from source_sites import PlainServer, SourceCase, assert_nothing_lost
+from workload import Late
 
 ROWS = "SELECT count(*) FROM mainstay_rows"
 
@@ -16,7 +20,8 @@ def insert(server, first, count=1, filler=0):
 
 def wait_rows(site, count):
     def rows(m):
-        return (m.status() or {}).get("database", {}).get("state") == "running" and not m.status()["database"].get("activity") and m.sql(ROWS)[0][0]
+        with contextlib.suppress(psycopg2.Error, Late):  # it may be rewinding
+            return m.sql(ROWS)[0][0]
     site.wait(f"all members have {count} rows", lambda: all(rows(m) == count for m in site.members if m.running()), 90, 0.3)
 
 
@@ -70,6 +75,18 @@ class Promotion(SourceCase):
         old.stop()
         site.ask("promote", "--source-stopped")
         self.assertEqual(site.wait_ready().sql(ROWS), [(1,)])
+
+    def test_a_source_that_would_open_itself_is_refused(self):
+        site, old = self.beside_plain(recovery_target_time="2020-01-01 00:00:00+00", recovery_target_action="promote", primary_slot_name="gone")
+        self.assertIn("primary_slot_name, recovery_target_time", site.source_verb("check").stdout)
+        site.start().wait_following()
+        old.stop()
+        old.follow(site)
+        self.assert_refused(site, "promote", "--accept-loss", because="the source has recovery_target_time")
+        old.stop()
+        old.append("postgresql.conf", "recovery_target_time = ''")
+        old.start()
+        self.assert_refused(site, "promote", because="does not stream from this cluster")
 
     def test_a_loss_is_accepted_with_the_time_of_the_last_write(self):
         site, old = self.beside_plain(linked=True)
@@ -174,9 +191,8 @@ class Following(SourceCase):
 
     def test_a_small_fork_of_the_source_is_followed(self):
         site = self.forked(10)
-        site.wait_decision(site.members, "source.rejoin|replica.follow")
         wait_rows(site, 3)
-        site.wait_following()
+        self.assertTrue(site.wait_following().status().get("losses"))
 
     def test_a_large_fork_waits_for_an_administrator(self):
         site = self.forked(30_000)

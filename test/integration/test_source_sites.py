@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Two Mainstay clusters name each other as their source, and swap while things go wrong."""
+import datetime
 import json
 import os
 
@@ -85,6 +86,28 @@ class Swaps(SourceCase):
             east.start().wait_following(streaming=False)
         sites.heal()
         east.wait_following()
+        assert_nothing_lost(load, *sites.members)
+
+
+class Backups(SourceCase):
+    def test_each_site_archives_while_it_accepts_writes(self):
+        sites = self.closing(TwoSites(linked=False))
+        for site in (sites.east, sites.west):
+            site.overrides.update({"backup/url": f"file://{site.secrets}/backups", "backup/lag": "2s"})
+        writer = sites.start().east
+        load = self.writes_to(*sites.members)
+        slots = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'mainstay_archive_%'"
+        for last in (False, False, True):
+            began = datetime.datetime.now(datetime.timezone.utc)
+
+            def restorable(site=writer, since=began):
+                archive = site.holder().status().get("archive", {})
+                return "restorable_from" in archive and datetime.datetime.fromisoformat(archive["restorable_to"]) > since
+            writer.wait(f"{writer.name} can restore the present", restorable, 120, 0.5)
+            writer.wait("the follower keeps no WAL for its archive", lambda site=writer.other: {m.superuser(slots) for m in site.members} == {"0"}, 60, 0.5)
+            writer.other.wait_green()
+            if not last:
+                writer, _ = swap(load, writer)
         assert_nothing_lost(load, *sites.members)
 
 

@@ -54,11 +54,11 @@ constexpr char kCollationsInUse[] =
     " AND d.datname = current_database() AND o.collprovider = 'c' AND o.collencoding = d.encoding"
     " AND lower(replace(o.collcollate, '-', '')) = lower(replace(d.datcollate, '-', '')))";
 
-// If $2, one more row without a name: the hash of the sample's order. The sample has all Latin characters, a
+// The hash of the sample's order. The sample has all Latin characters, a
 // selection of the others as far as the encoding has them, and punctuation inside words, whose order changed
 // with glibc 2.28. Recorded hashes depend on it, so it must never change.
 constexpr char kSampleOrder[] =
-    " UNION ALL SELECT NULL, NULL, (SELECT left(encode(sha256(convert_to("
+    "SELECT left(encode(sha256(convert_to("
     "string_agg(n::text, ',' ORDER BY word COLLATE \"default\", n), 'SQL_ASCII')), 'hex'), 16) FROM ("
     "SELECT n::int8, chr(n) FROM (SELECT generate_series(1, 591)"
     " UNION ALL SELECT generate_series(592, 200000, 389)) g(n) WHERE n NOT BETWEEN 55296 AND 57343"
@@ -67,9 +67,11 @@ constexpr char kSampleOrder[] =
     " UNION ALL SELECT -(a.i * 100 + b.i * 10 + z.i), concat(a.s, b.s, z.s)"
     " FROM unnest(ARRAY['a', 'A', '1']) WITH ORDINALITY a(s, i),"
     " unnest(ARRAY['', ' ', '-', '+', '_', '.', 'a', 'B', '1']) WITH ORDINALITY b(s, i),"
-    " unnest(ARRAY['a', 'B', '1']) WITH ORDINALITY z(s, i)) sample(n, word)) WHERE $2::bool";
+    " unnest(ARRAY['a', 'B', '1']) WITH ORDINALITY z(s, i)) sample(n, word)";
 
 }  // namespace
+
+const char* SampleOrderSql() { return kSampleOrder; }
 
 CollationCheck::CollationCheck(const Instance& instance, ControlSession& control)
     : options_(instance.options),
@@ -151,9 +153,9 @@ absl::StatusOr<Rows> CollationCheck::ContinueVisit(const Database& database, Mon
     MAINSTAY_RETURN_IF_ERROR(session_.Begin(options));
   }
   MAINSTAY_RETURN_IF_ERROR(session_.AwaitConnected(until));
-  const std::string sql =
-      absl::StrCat("SELECT ", HexOfBytes("format('%s.%I', c.collnamespace::regnamespace, c.collname)"),
-                   kCollationsInUse, kSampleOrder);
+  const std::string sql = absl::StrCat(
+      "SELECT ", HexOfBytes("format('%s.%I', c.collnamespace::regnamespace, c.collname)"), kCollationsInUse,
+      " UNION ALL SELECT NULL, NULL, (", kSampleOrder, ") WHERE $2::bool");  // a row without a name
   const bool sample = !database.setting.empty() && sampled_.count(database.setting) == 0;
   return session_.Query(
       sql.c_str(), {RecordsDatabaseCollations(binaries_.ConfMajor()) ? "f" : "t", sample ? "t" : "f"}, until);

@@ -30,6 +30,9 @@
 
 namespace mainstay::engine::postgres {
 
+// A query for the hash of the order in which the database's default collation puts the sample.
+const char* SampleOrderSql();
+
 class CollationCheck {
  public:
   CollationCheck(const Instance& instance, ControlSession& control);

@@ -65,7 +65,12 @@ absl::Status SurveyRoles(SourceSurvey* s) {
                           superuser.size() == 0   ? "does not exist"
                           : superuser.truth(0, 0) ? "may not log in"
                                                   : "is not a superuser"),
-             absl::StrCat("Set postgresql.superuser to one of the source's: ", SomeOf(others)));
+             absl::StrCat(
+                 "Make it a superuser with LOGIN there; it needs no password. Or set postgresql.superuser to "
+                 "one of ",
+                 SomeOf(others),
+                 " and add a line for that role to postgresql.password_file. "
+                 "That role cannot connect over TCP here, so take none that an application uses"));
   return absl::OkStatus();
 }
 

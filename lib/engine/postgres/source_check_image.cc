@@ -13,6 +13,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/collation_check.h"
 #include "lib/engine/postgres/source_check_needs.h"
 #include "lib/engine/postgres/source_check_survey.h"
 #include "lib/engine/postgres/source_check_trial.h"
@@ -42,8 +43,8 @@ constexpr char kPlatformSql[] =
     " 'float8_pass_by_value')";
 // The first byte of pg_control_version, which is below 65536.
 constexpr char kByteOrderSql[] =
-    "SELECT CASE WHEN pg_read_binary_file('global/pg_control', 8, 2, false) = '\\x0000' THEN 'big' ELSE"
-    " 'little' END || '-endian'";
+    "SELECT CASE WHEN pg_read_binary_file('global/pg_control', 8, 2, false) = decode('0000', 'hex')"
+    " THEN 'big' ELSE 'little' END || '-endian'";
 constexpr char kProcessorSql[] =
     "SELECT CASE WHEN version() ~* 'windows|mingw|visual c|msvc' THEN 'Windows'"
     " ELSE substring(version() FROM ' on ([^-, ]+)') END";

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/collation_check.h"
 #include "lib/engine/postgres/source_check_trial.h"
 #include "lib/engine/postgres/source_prepare.h"
 #include "lib/engine/postgres/sql/risks.h"
@@ -12,19 +13,6 @@ namespace {
 
 // Each visit is a login, and the agent's memory is small.
 constexpr int kMostDatabasesListed = 2000, kMostDatabasesVisited = 100, kMostRowsOfKind = 100;
-
-// The sample of collation_check.cc.
-constexpr char kSourceSample[] =
-    "SELECT left(encode(sha256(convert_to("
-    "string_agg(n::text, ',' ORDER BY word COLLATE \"default\", n), 'SQL_ASCII')), 'hex'), 16) FROM ("
-    "SELECT n::int8, chr(n) FROM (SELECT generate_series(1, 591)"
-    " UNION ALL SELECT generate_series(592, 200000, 389)) g(n) WHERE n NOT BETWEEN 55296 AND 57343"
-    " AND n <= CASE WHEN getdatabaseencoding() = 'UTF8' THEN 200000"
-    " WHEN pg_encoding_max_length(pg_char_to_encoding(getdatabaseencoding())) = 1 THEN 255 ELSE 127 END"
-    " UNION ALL SELECT -(a.i * 100 + b.i * 10 + z.i), concat(a.s, b.s, z.s)"
-    " FROM unnest(ARRAY['a', 'A', '1']) WITH ORDINALITY a(s, i),"
-    " unnest(ARRAY['', ' ', '-', '+', '_', '.', 'a', 'B', '1']) WITH ORDINALITY b(s, i),"
-    " unnest(ARRAY['a', 'B', '1']) WITH ORDINALITY z(s, i)) sample(n, word)";
 
 // Of the database d. Before 15 it is that of the collation of the same name, which initdb imported.
 const char* VersionOfDatabase(int major) {
@@ -120,7 +108,7 @@ absl::Status VisitSourceDatabase(SourceSurvey* s, Connection* session, const std
     locale->collations[collation].push_back(database);
   }
   if (locale->sample.empty() && !locale->bytewise) {
-    MAINSTAY_ASSIGN_OR_RETURN(rows, session->Query(kSourceSample, {}, s->deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(rows, session->Query(SampleOrderSql(), {}, s->deadline));
     locale->sample = rows.text(0, 0);
   }
   const std::string unlogged =
@@ -165,8 +153,6 @@ std::string DefaultCollationVersionSql(int major) {
   return absl::StrCat("SELECT ", VersionOfDatabase(major),
                       " FROM pg_database d WHERE datname = current_database()");
 }
-
-std::string SampleOrderSql() { return kSourceSample; }
 
 absl::StatusOr<SourceNeeds> ReadSourceNeeds(SourceSurvey* survey) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, survey->Sql(SourceDatabasesSql(survey->major)));

@@ -51,7 +51,6 @@ absl::StatusOr<SourceNeeds> ReadSourceNeeds(SourceSurvey* survey);
 
 // Queries about the session's database, for both sides.
 std::string DefaultCollationVersionSql(int major);
-std::string SampleOrderSql();
 
 }  // namespace mainstay::engine::postgres
 

@@ -49,6 +49,15 @@ constexpr char kSeesFileSettings[] =
     "SELECT has_table_privilege('pg_file_settings', 'SELECT')"
     " AND has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')";
 
+// Each column lists names, or is null.
+constexpr char kSourceLeftovers[] =
+    "SELECT (SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings WHERE setting NOT IN ('', '0')"
+    " AND name IN ('primary_slot_name', 'recovery_min_apply_delay', 'recovery_target', 'recovery_target_lsn',"
+    " 'recovery_target_name', 'recovery_target_time', 'recovery_target_xid') AND NOT pg_is_in_recovery()),"
+    " (SELECT left(string_agg(slot_name::text, ', ' ORDER BY slot_name), 300) FROM pg_replication_slots"
+    " WHERE slot_type = 'logical' AND NOT temporary),"
+    " (SELECT count(subenabled) FROM pg_subscription WHERE subenabled)";
+
 constexpr absl::string_view kTakenFromSource[] = {"timezone",
                                                   "log_timezone",
                                                   "datestyle",
@@ -58,6 +67,7 @@ constexpr absl::string_view kTakenFromSource[] = {"timezone",
                                                   "lc_numeric",
                                                   "lc_time",
                                                   "search_path",
+                                                  "wal_level",
                                                   "max_connections",
                                                   "max_worker_processes",
                                                   "max_prepared_transactions",
@@ -140,6 +150,25 @@ absl::Status SurveyStreaming(SourceSurvey* s) {
   return absl::OkStatus();
 }
 
+absl::Status SurveyLeftovers(SourceSurvey* s) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows r, s->Sql(kSourceLeftovers));
+  if (!r.null(0, 0) && !s->mainstay) {
+    s->Warn(absl::StrCat("The source has settings of an earlier recovery: ", r.text(0, 0),
+                         ". As a standby it would obey them, and stop following this cluster"),
+            "Remove them from its postgresql.conf and postgresql.auto.conf");
+  }
+  if (!r.null(0, 1)) {
+    s->Warn(absl::StrCat("The source's logical replication slots are not copied: ", r.text(0, 1)),
+            "Let their consumers catch up before the source stops. Create the slots here after the "
+            "promotion, before applications write");
+  }
+  if (r.number(0, 2) > 0) {
+    s->Warn("The source has enabled subscriptions, which start here with the promotion",
+            "Let their publishers admit this cluster's members, or disable them");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status SurveyChosenSettings(SourceSurvey* s) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows sees, s->Sql(kSeesFileSettings));
   const bool all = sees.truth(0, 0) && s->sees_settings;
@@ -173,6 +202,7 @@ absl::Status SurveyChosenSettings(SourceSurvey* s) {
 
 void SurveySettings(SourceSurvey* survey) {
   survey->Attempted("The settings that streaming needs", SurveyStreaming(survey));
+  survey->Attempted("Recovery settings and logical replication", SurveyLeftovers(survey));
   survey->Attempted("The source's other settings", SurveyChosenSettings(survey));
 }
 

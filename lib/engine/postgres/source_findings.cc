@@ -30,10 +30,11 @@ constexpr char kHigherHere[] =
 
 absl::StatusOr<bool> SourceFollower::FollowsUs(const SourceAnswer& answer, MonoTime deadline) {
   const election::Site& site = answer.report.site;
-  const std::string name = site.id.empty() ? answer.receiver_name : SourceSlotName(site);
-  if (name.empty()) return false;
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kStreamsAs, {name}, deadline));
-  return rows.size() > 0;
+  for (const std::string& name : site.id.empty() ? answer.receivers : std::vector{SourceSlotName(site)}) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kStreamsAs, {name}, deadline));
+    if (rows.size() > 0) return true;
+  }
+  return false;
 }
 
 // A source that has stopped writing may have log that did not arrive while the link was down.
@@ -113,6 +114,12 @@ absl::Status SourceFollower::Ask(const election::EngineRequest& op, election::So
   MAINSTAY_ASSIGN_OR_RETURN(const Rows last, control_.Sql(kLastCommit, {}, deadline));
   findings->last_write_ms = last.number(0, 0);
   MAINSTAY_ASSIGN_OR_RETURN(findings->obstacle, ForeignPasswords(deadline));
+  // Left over from an earlier restore, it takes effect with the first commit of this cluster.
+  if (!answer.recovery_target.empty()) {
+    findings->obstacle = absl::StrCat("the source has ", answer.recovery_target,
+                                      ", so it would stop following and might accept writes too; remove that "
+                                      "setting there, and restart it");
+  }
   return absl::OkStatus();
 }
 

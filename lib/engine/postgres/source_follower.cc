@@ -22,13 +22,14 @@ using std::chrono::seconds;
 // Of the steps that copy no data. No probe runs meanwhile.
 constexpr Duration kStepTimeout = seconds(25);
 
-// What applications rely on without setting it, and the limits, with which the source can follow this cluster in
-// turn. Its other settings name its files, its archive and its hardware.
+// What applications rely on without setting it, and what lets the source follow this cluster in turn: the limits,
+// and wal_level, since its logical slots crash it on WAL of a lower level. Its other settings name its files,
+// its archive and its hardware.
 constexpr char kKeptSettings[] =
     "SELECT name, setting FROM pg_catalog.pg_settings"
     " WHERE source OPERATOR(pg_catalog.=) ANY ('{configuration file,command line}')"
     " AND name OPERATOR(pg_catalog.=) ANY ('{TimeZone,log_timezone,DateStyle,IntervalStyle,"
-    "default_text_search_config,lc_monetary,lc_numeric,lc_time,search_path}')"
+    "default_text_search_config,lc_monetary,lc_numeric,lc_time,search_path,wal_level}')"
     " OR name OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[])";
 
 MonoTime Soon(MonoTime deadline, Duration at_most) { return std::min(deadline, BootClock().Now() + at_most); }
@@ -208,13 +209,19 @@ absl::Status SourceFollower::Follow(const election::EngineRequest& op, election:
     return absl::UnavailableError(absl::StrCat(
         "the source accepts no writes, and this cluster cannot stream from it yet: ", ancestry.why));
   }
+  const uint64_t shared = ancestry.log_gone      ? at.offset
+                          : ancestry.beyond == 0 ? 0
+                                                 : at.offset - ancestry.beyond;
+  // X3: the source may have failed over again since the discard was allowed.
+  if (op.discard && shared < op.site.end)
+    return absl::AbortedError("the source has lost more since this cluster was allowed to discard");
   if (op.discard) {
     MAINSTAY_RETURN_IF_ERROR(ReadSettings(&*target, deadline));
     return follower_.Discard(session, *target, facts, at, ancestry, deadline);
   }
   findings->diverged = true;
   findings->own_end = at.offset;
-  findings->shared = ancestry.log_gone ? at.offset : ancestry.beyond == 0 ? 0 : at.offset - ancestry.beyond;
+  findings->shared = shared;
   findings->harmless = ancestry.harmless;
   return absl::FailedPreconditionError(
       absl::StrCat("this cluster has writes that the source may lack (", ancestry.why,

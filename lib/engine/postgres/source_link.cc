@@ -26,7 +26,10 @@ constexpr char kSourceState[] =
     " ELSE pg_catalog.pg_current_wal_flush_lsn() END,"
     " pg_catalog.current_setting('synchronous_standby_names'),"
     " (SELECT conninfo FROM pg_catalog.pg_stat_wal_receiver),"
-    " ARRAY(SELECT pg_catalog.current_setting(n) FROM pg_catalog.unnest($1::pg_catalog.text[]) n)"
+    " ARRAY(SELECT pg_catalog.current_setting(n) FROM pg_catalog.unnest($1::pg_catalog.text[]) n),"
+    " (SELECT n FROM pg_catalog.unnest('{recovery_target,recovery_target_lsn,recovery_target_name,"
+    "recovery_target_time,recovery_target_xid}'::pg_catalog.text[]) n"
+    " WHERE r.standby AND pg_catalog.current_setting(n) OPERATOR(pg_catalog.<>) '' LIMIT 1)"
     " FROM (SELECT pg_catalog.pg_is_in_recovery() AS standby OFFSET 0) r";
 enum StateColumn : uint8_t {
   kItsSystemId,
@@ -36,7 +39,8 @@ enum StateColumn : uint8_t {
   kItsEnd,
   kItsSyncNames,
   kItsConninfo,
-  kItsLimits
+  kItsLimits,
+  kItsTarget
 };
 
 // Only a server that runs can refuse a login or a handshake.
@@ -62,8 +66,11 @@ absl::StatusOr<SourceAnswer> ReadState(const Rows& rows) {
   answer.limits = rows.text(0, kItsLimits);
   answer.holder = report.state == SourceState::kWritable || !report.site.id.empty();
   answer.waits_for_any = absl::StrContains(rows.text(0, kItsSyncNames), '*');
-  for (const char* key : {"application_name", "fallback_application_name"})
-    if (answer.receiver_name.empty()) answer.receiver_name = ConninfoValue(rows.text(0, kItsConninfo), key);
+  for (const char* key : {"application_name", "fallback_application_name"}) {
+    std::string name = ConninfoValue(rows.text(0, kItsConninfo), key);
+    if (answer.receivers.empty() && !name.empty()) answer.receivers.push_back(std::move(name));
+  }
+  answer.recovery_target = rows.text(0, kItsTarget);
   return answer;
 }
 
@@ -101,7 +108,8 @@ SourceAnswer SourceLink::Ask(const std::string& system_id, MonoTime deadline) {
   if (!holder_) session_.reset();
   std::unique_ptr<Connection> session = std::move(session_);
   SourceAnswer best;
-  std::vector<std::string> problems;
+  std::vector<std::string> problems, receivers;
+  std::string target;
   bool refused = false;
   for (const std::string& address : addresses) {
     absl::StatusOr<SourceAnswer> answer = AskAt(address, &session, deadline);
@@ -109,6 +117,10 @@ SourceAnswer SourceLink::Ask(const std::string& system_id, MonoTime deadline) {
       answer = absl::FailedPreconditionError(absl::StrCat("it has the system identifier ", answer->system_id,
                                                           ", this cluster ", system_id,
                                                           "; correct source.address"));
+    }
+    if (answer.ok()) {
+      receivers.insert(receivers.end(), answer->receivers.begin(), answer->receivers.end());
+      if (!answer->recovery_target.empty()) target = absl::StrCat(answer->recovery_target, " at ", address);
     }
     if (!answer.ok()) {
       problems.push_back(absl::StrCat(address, ": ", Cut(answer.status().message(), 300)));
@@ -122,6 +134,8 @@ SourceAnswer SourceLink::Ask(const std::string& system_id, MonoTime deadline) {
     if (best.holder) break;
   }
   holder_ = best.holder;
+  best.receivers = std::move(receivers);
+  best.recovery_target = std::move(target);
   // A server that refuses may be the one that accepts writes.
   if (refused && !best.holder) best.report.state = SourceState::kRefusing;
   if (!best.holder)

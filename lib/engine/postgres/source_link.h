@@ -23,8 +23,10 @@ struct SourceAnswer {
   std::string system_id;
   bool holder = false;         // it accepts writes, or leads a Mainstay cluster that follows
   bool waits_for_any = false;  // synchronous_standby_names has a *, so that a follower would count
-  std::string receiver_name;   // the application_name with which it streams, if it does
   std::string limits;          // its values of kStandbyLimits, as an array
+  // Of all servers that answered, since in a cascade only one of them streams from this cluster:
+  std::vector<std::string> receivers;  // the application_name with which each streams
+  std::string recovery_target;         // a setting that will end the recovery of one, if there is any
 };
 
 // What a session with one of the source's servers needs.

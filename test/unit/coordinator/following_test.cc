@@ -67,7 +67,7 @@ TEST_F(FollowingCluster, IsHealthyWhileItStreams) {
   EXPECT_EQ(s.health(), v1::CLUSTER_HEALTH_DEGRADED);
   EXPECT_EQ(s.problem(), "a is not streaming from the source");
   Report([](v1::Status* status) { status->mutable_source()->set_handed_over(true); });
-  EXPECT_THAT(fleet_.Summary(kPg, now_).problem(), HasSubstr("waits for `mainstay promote` at the source"));
+  EXPECT_THAT(fleet_.Summary(kPg, now_).problem(), HasSubstr("waits for the promotion of the source"));
   fleet_.Failed(AddressOf("pg", "a"), "gone");
   EXPECT_THAT(fleet_.Summary(kPg, now_).problem(), HasSubstr("no reachable member is the standby leader"));
 }

@@ -95,7 +95,7 @@ TEST_F(Following, CheckFailsWithoutAStreamAndAfterAHandover) {
   Source({.address = "old:5432", .following = true, .handed_over = true, .streaming = true});
   r = Ask({"status", "--check"});
   EXPECT_EQ(r.code, kExitFailed);
-  EXPECT_THAT(r.out, HasSubstr("handed over to old:5432, and waiting for `mainstay promote` there\n"));
+  EXPECT_THAT(r.out, HasSubstr("handed over to old:5432, and waiting for its promotion\n"));
 }
 
 TEST_F(Following, AReplicaDoesNotKnowWhetherItsLeaderStreams) {

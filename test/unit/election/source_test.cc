@@ -152,7 +152,7 @@ TEST_F(Source, AForeignSourceMustHaveStoppedCleanlyAndStayClosed) {
   Foreign();
   EXPECT_EQ(Refusal(), "");
   found_.follows_us = false;
-  EXPECT_THAT(Refusal(), HasSubstr("may have been started again"));
+  EXPECT_THAT(Refusal(), HasSubstr("does not stream from this cluster"));
   asked_.source_stopped = true;
   EXPECT_EQ(Refusal(), "");
   found_.ends_clean = false;

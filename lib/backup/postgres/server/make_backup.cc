@@ -119,8 +119,8 @@ absl::StatusOr<ArchiveInfo> MakeBackup::FindArchive() {
     if (!slept.ok() || BootClock().Now() + kBackupPollInterval >= until) {
       return absl::FailedPreconditionError(
           "nothing archives the WAL of this cluster, and without it a base backup cannot be restored; set "
-          "backup.url in the "
-          "configuration of the agents, and look at `mainstay status`");
+          "backup.url in the configuration of the agents, and look at `mainstay status`. A cluster that "
+          "follows a source makes no backups");
     }
   }
 }
