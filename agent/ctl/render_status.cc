@@ -178,8 +178,10 @@ std::string LossText(const v1::Loss& l, absl::string_view log) {
     return absl::StrCat("all members had lost their data, so ", leader, " began an empty cluster (found ",
                         When(l.time()), ")");
   std::string out = l.has_bytes() ? absl::StrCat(from, " had ", l.at_least() ? "at least " : "",
-                                                 Bytes(l.bytes()), " of ", log, " that the new primary ")
-                                  : absl::StrCat(from, " may have had writes that the new primary ");
+                                                 Bytes(l.bytes()), " of ", log, " that ")
+                                  : absl::StrCat(from, " may have had writes that ");
+  // A member's name has no space, but "the source" has.
+  if (leader.find(' ') == std::string::npos) absl::StrAppend(&out, "the new primary ");
   absl::StrAppend(&out, leader, " does not have (found ", When(l.time()), ")");
   if (l.has_since()) absl::StrAppend(&out, "; written after ", When(l.since()));
   if (l.has_until()) absl::StrAppend(&out, l.has_since() ? " and" : "; written", " before ", When(l.until()));

@@ -128,7 +128,7 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
   const bool failed = extras.failure.operation == "follow_source";
   rpc::Warn(v, Topic::kOther,
             "This cluster does not stream from its source: " +
-                (failed ? extras.failure.detail : "if this lasts, see the database's log") + ".");
+                (failed ? extras.failure.detail : "if this lasts, run `mainstay source check`") + ".");
 }
 
 void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* v) {

@@ -70,7 +70,7 @@ class PatroniMember:
                 "pgpass": os.path.join(self.home, "pgpass"), "parameters": {"unix_socket_directories": self.run_dir},
                 "authentication": {what: {"username": user, "password": password} for what, (user, password) in PASSWORDS.items()},
                 "pg_hba": ["local all all trust", "host all all 127.0.0.1/32 scram-sha-256",
-                           "host replication replicator 127.0.0.1/32 scram-sha-256"]},
+                           "host replication replicator 127.0.0.1/32 scram-sha-256", *c.more_hba]},
         }
 
     def start(self) -> None:
@@ -131,6 +131,7 @@ class PatroniSet:
         self.state_home = self.scratch.path
         self.ports, self.ids = PortBook(), iter(range(1, 1 << 40))
         self.attempted: "set[int]" = set()
+        self.more_hba: "list[str]" = []  # Patroni writes pg_hba.conf anew at each start
         self.etcd_port = self.ports.take()
         self.members = [PatroniMember(self, n) for n in "abc"]
 

@@ -24,12 +24,9 @@ class FromPatroni(SourceCase):
     def test_in_across_a_switchover_and_back(self):
         site = self.closing(Site(2))
         patroni = self.closing(PatroniSet({"ttl": 20, "loop_wait": 1, "retry_timeout": 3}))
+        patroni.more_hba.append("hostssl replication mainstay_repl 127.0.0.1/32 scram-sha-256")
         patroni.start()
         patroni.prepare()
-        hba = ["local all all trust", "host all all 127.0.0.1/32 scram-sha-256", "host replication replicator 127.0.0.1/32 scram-sha-256"]
-        for m in patroni.members:
-            with open(os.path.join(m.data_dir, "pg_hba.conf"), "w", encoding="utf-8") as f:
-                f.write("\n".join([*hba, "hostssl replication mainstay_repl 127.0.0.1/32 scram-sha-256\n"]))
         configure(patroni, {"ignore_slots": [{"type": "physical"}], "postgresql": {"parameters": certify(patroni, site.authority)[0]}})
         patroni.wait("its servers speak TLS", lambda: all(m.superuser("SHOW ssl") == "on" for m in patroni.members), 60)
         site.set_source(*(f"localhost:{m.pg_port}" for m in patroni.members))

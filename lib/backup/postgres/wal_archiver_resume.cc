@@ -19,7 +19,7 @@ namespace mainstay::backup {
 
 using engine::postgres::FormatLsn;
 
-constexpr char kNoArchiveSlot[] = "no member has an archive slot";
+constexpr char kNoArchiveSlot[] = "no member had an archive slot, as after a demotion";
 constexpr char kSlotWasLost[] =
     "the storage was out of reach for so long that the server gave up WAL (slot_wal_cap)";
 
