@@ -200,13 +200,13 @@ struct PeerReport {
   bool empty = false;  // has no data
   std::string system_id;
   Position position;
-  uint64_t to_replay = 0;     // DbReport::to_replay
-  bool can_vote = false;      // streams from the holder of record_epoch, not no_failover
-  Duration record_age{};      // since it saw the record change
-  Duration stream_age{};      // since it saw replication traffic (max when never)
-  bool lock_changed = false;  // "read the lock now": sent when the sender changed it
-  bool take = false;          // "you are the best: take over"
-  bool node_silent = false;   // the node of record_epoch's holder does not answer the sender
+  uint64_t to_replay = 0;           // DbReport::to_replay
+  bool can_vote = false;            // streams from the holder of record_epoch, not no_failover
+  Duration record_age{};            // since it saw the record change
+  Duration stream_age{};            // since it saw replication traffic (max when never)
+  bool lock_changed = false;        // "read the lock now": sent when the sender changed it
+  bool take = false;                // "you are the best: take over"
+  bool node_silent = false;         // the node of record_epoch's holder does not answer the sender
   std::optional<Epoch> site_since;  // Site::since as the sender has stored it; absent: an older agent
 };
 // One attempt to connect to the node of NodeToProbe() has ended. Answers need only be told after a miss.

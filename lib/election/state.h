@@ -173,11 +173,11 @@ struct State {
   // ---- the phase and its parts ----
   Phase phase = Phase::kJoining;
   MonoTime phase_since;
-  std::optional<Probation> probation;  // only in kAcquiring and kProbation
-  std::optional<Opening> opening;      // exactly in kAcquiring, kProbation and kOpening
-  std::optional<Handover> handover;    // exactly in kHandover
-  std::optional<Demotion> demotion;    // exactly in kHandover, kStepdown and kReleasing
-  std::optional<Restore> restore;      // from restore.start until EndRestore
+  std::optional<Probation> probation;           // only in kAcquiring and kProbation
+  std::optional<Opening> opening;               // exactly in kAcquiring, kProbation and kOpening
+  std::optional<Handover> handover;             // exactly in kHandover
+  std::optional<Demotion> demotion;             // exactly in kHandover, kStepdown and kReleasing
+  std::optional<Restore> restore;               // from restore.start until EndRestore
   std::optional<StandbyLeader> standby_leader;  // from its opening until kPrimary ends
   std::optional<Site> next_site;  // until it is recorded; only in kOpening, kPrimary and kHandover
 

@@ -276,6 +276,7 @@ class TwoSites:
         self.west.close()
         self.east.close()
 
+
 def swap(load, writer):
     """Returns the site that accepts writes now, and for how long none did."""
     began = procs.now_ns()

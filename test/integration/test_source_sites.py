@@ -6,7 +6,7 @@ import os
 
 from base import main, say
 from harness import APP
-from source_sites import SourceCase, assert_nothing_lost, swap
+from source_sites import SourceCase, TwoSites, assert_nothing_lost, swap
 
 
 class Swaps(SourceCase):
