@@ -90,8 +90,10 @@ absl::StatusOr<int> TrialCluster::Major() {
 absl::Status TrialCluster::Lock() {
   for (;;) {
     absl::StatusOr<FileLock> lock = FileLock::Acquire(dir_ + ".lock", BootClock().Now() + kTrialPause);
-    if (lock.ok()) lock_ = *std::move(lock);
-    if (lock_.has_value()) return absl::OkStatus();
+    if (lock.ok()) {
+      lock_ = *std::move(lock);
+      return absl::OkStatus();
+    }
     if (!absl::IsDeadlineExceeded(lock.status())) return lock.status();
     if (canceller_->cancelled()) return absl::CancelledError("cancelled");
     if (BootClock().Now() >= deadline_)
