@@ -93,7 +93,10 @@ class Backups(SourceCase):
     def test_each_site_archives_while_it_accepts_writes(self):
         sites = self.closing(TwoSites(linked=False))
         for site in (sites.east, sites.west):
-            site.overrides.update({"backup/url": f"file://{site.secrets}/backups", "backup/lag": "2s"})
+            folder = os.path.join(site.scratch.path, "backups")
+            os.mkdir(folder)
+            site.own(folder)
+            site.overrides.update({"backup/url": f"file://{folder}", "backup/lag": "2s"})
         writer = sites.start().east
         load = self.writes_to(*sites.members)
         slots = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'mainstay_archive_%'"
