@@ -206,8 +206,13 @@ class Following(SourceCase):
         site, old = self.beside_plain(n=3)
         load = self.writes_to(old, *site.members)
         leader = site.start().wait_following()
+        before = site.nonces()
         leader.superuser("SELECT pg_promote(false)")
-        site.wait("it was rewound or cloned", lambda before=site.nonces(): leader.running() and site.nonces() != before, 120, 0.5)
+
+        def renewed():
+            with contextlib.suppress(FileNotFoundError):  # during the rewind there is none
+                return leader.running() and site.nonces() != before
+        site.wait("it was rewound or cloned", renewed, 120, 0.5)
         site.wait_following()
         assert_nothing_lost(load, old, *site.members)
 
