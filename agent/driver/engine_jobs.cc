@@ -38,6 +38,10 @@ const char* ToString(EngineOp op) {
       return "follow_source";
     case EngineOp::kAskSource:
       return "ask_source";
+    case EngineOp::kUpgrade:
+      return "upgrade";
+    case EngineOp::kSwapUpgraded:
+      return "swap_upgraded";
   }
   return "?";
 }
@@ -49,6 +53,7 @@ Duration EngineDeadlines::Of(EngineOp op) const {
     case EngineOp::kFollow:
     case EngineOp::kLeadStandbys:
     case EngineOp::kFollowSource:
+    case EngineOp::kUpgrade:
       return follow;
     case EngineOp::kAskSource:
       return ask_source;
@@ -57,6 +62,7 @@ Duration EngineDeadlines::Of(EngineOp op) const {
     case EngineOp::kPromote:
       return promote;
     case EngineOp::kReopen:
+    case EngineOp::kSwapUpgraded:
       return reopen;
     case EngineOp::kSetSync:
       return set_sync;
@@ -84,6 +90,8 @@ bool EngineRunner::ExpectsExit(const Job& job) {
     case EngineOp::kReopen:
     case EngineOp::kStop:
     case EngineOp::kKill:
+    case EngineOp::kUpgrade:
+    case EngineOp::kSwapUpgraded:
       return true;
     case EngineOp::kFreeze:
     case EngineOp::kPromote:
@@ -115,6 +123,8 @@ bool EngineRunner::MayStart(const Job& job) {
     case EngineOp::kCheckpoint:
     case EngineOp::kRemember:
     case EngineOp::kAskSource:
+    case EngineOp::kUpgrade:
+    case EngineOp::kSwapUpgraded:
       return false;
   }
   return true;
@@ -166,16 +176,23 @@ void EngineRunner::ExecuteOp(engine::Engine* engine, const Job& job, Outcome* ou
     done.term = result->term;
     done.to_replay = result->to_replay;
   };
+  const auto made = [&](absl::StatusOr<std::string> system_id) {
+    out->status = system_id.status();
+    if (system_id.ok()) done.system_id = *std::move(system_id);
+  };
   switch (op.op) {
-    case EngineOp::kBootstrap: {
-      absl::StatusOr<std::string> id =
-          op.site.following ? engine->CloneSource(op, job.deadline) : engine->Bootstrap(job.deadline);
-      out->status = id.status();
-      if (id.ok()) done.system_id = *std::move(id);
+    case EngineOp::kBootstrap:
+      made(op.site.following ? engine->CloneSource(op, job.deadline) : engine->Bootstrap(job.deadline));
       break;
-    }
     case EngineOp::kFollow:
-      out->status = engine->Follow(op.leader, op.epoch, job.cluster_id, job.deadline);
+      out->status = op.former_data ? engine->FollowUpgraded(op, job.deadline)
+                                   : engine->Follow(op.leader, op.epoch, job.cluster_id, job.deadline);
+      break;
+    case EngineOp::kUpgrade:
+      made(engine->Upgrade(job.deadline));
+      break;
+    case EngineOp::kSwapUpgraded:
+      out->status = engine->SwapUpgraded(op, job.deadline);
       break;
     case EngineOp::kFreeze:
       end(engine->Freeze(op.memory, job.deadline));

@@ -34,6 +34,10 @@ const char* RoleAction(EngineOp op) {
       return "database.sync";
     case EngineOp::kLeadStandbys:
       return "role.lead_standbys";
+    case EngineOp::kUpgrade:
+      return "database.upgrade";
+    case EngineOp::kSwapUpgraded:
+      return "database.swap_upgraded";
     case EngineOp::kCheckpoint:
     case EngineOp::kRemember:
     case EngineOp::kFollowSource:

@@ -12,6 +12,7 @@
 
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
+#include "agent/shim/upgrade.h"
 
 namespace mainstay::shimd {
 namespace {
@@ -108,7 +109,7 @@ bool MountPrivateProc() {
     PostgresArguments(o, kind, argv);
   }
   char path[1100];
-  Text(path, sizeof path).Add(o.bin_dir).Add("/").Add(o.server);
+  Text(path, sizeof path).Add(BinDirOf(o, o.paths.data_dir)).Add("/").Add(o.server);
   argv[0] = path;  // full path, so that it finds its own files and not those of a version in PATH
   execve(path, const_cast<char* const*>(argv), const_cast<char* const*>(o.env));
   fail(wire::Code::kExec, errno);

@@ -6,6 +6,7 @@
 #include "agent/shim/options.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
+#include "agent/shim/upgrade.h"
 
 namespace {
 
@@ -25,6 +26,7 @@ int main(int argc, char** argv) {
   using namespace mainstay::shimd;  // NOLINT: the program's own namespace
   ReadOptions(argc, argv, environ, &g_options);
   FindPrograms(&g_options);
+  FindMajors(&g_options);
   const uint32_t oom = ProtectFromOom();
   const auto mode = EnterMode(g_options.mode);
   TouchStack();

@@ -17,6 +17,9 @@ constexpr const char* kUsage =
     "  --engine ENGINE           the database: postgresql (default), redis, valkey or rabbitmq\n"
     "  --bin-dir DIR             where postgres, initdb, pg_rewind, ... are, or redis-server, valkey-server, "
     "rabbitmq-server\n"
+    "  --previous-bin-dir DIR    for a major upgrade of PostgreSQL: the programs of the version that the "
+    "data "
+    "have\n"
     "  --data-dir DIR            the data directory, a subdirectory of its volume\n"
     "  --user NAME|UID:GID       user that runs the database and its tools (needed when the shim is root)\n"
     "  --allow-uid UID           also accept connections from this user, besides root, the shim's and the "
@@ -81,6 +84,7 @@ bool Apply(const char* name, const char* value, Options* o, Raw* raw) {
       {"socket", &o->socket},
       {"engine", &raw->engine},
       {"bin-dir", &o->bin_dir},
+      {"previous-bin-dir", &o->previous_bin_dir},
       {"data-dir", &o->paths.data_dir},
       {"user", &o->user},
       {"log", &o->log},
@@ -168,6 +172,8 @@ void CheckDirectories(Options* o) {
   if (strlen(o->socket) > 100)
     Die("--socket: longer than the 100 bytes that a unix socket can have: ", o->socket);
   if (o->bin_dir[0] != '/') Die("--bin-dir: an absolute path is needed, not ", o->bin_dir);
+  if (o->previous_bin_dir[0] != 0 && (o->previous_bin_dir[0] != '/' || o->engine != Engine::kPostgresql))
+    Die("--previous-bin-dir: an absolute path is needed, and PostgreSQL; got ", o->previous_bin_dir);
   for (const char* dir = o->init_dirs; dir != nullptr && *dir != 0;) {
     if (*dir != '/')
       Die("--init-dirs: absolute paths with colons between them are needed, not ", o->init_dirs);

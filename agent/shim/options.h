@@ -23,7 +23,9 @@ struct Options {
   Engine engine = Engine::kPostgresql;
   const char* socket = "";
   const char* bin_dir = "";
-  const char* server = "postgres";  // the server's executable in bin_dir
+  const char* previous_bin_dir = "";           // of the major version that is upgraded from
+  uint8_t previous_major = 0, next_major = 0;  // of that and of bin_dir; 0: it is not used
+  const char* server = "postgres";             // the server's executable in bin_dir
   const char* log = "";
   const char* user = "";
   const char* private_socket_dir = "";  // isolated starts; default: the data directory's parent

@@ -298,6 +298,8 @@ void Shim::FillState(wire::State* out) const {
                      : (db_.pid != 0 && !killing_ ? wire::Phase::kRunning : wire::Phase::kEmptying);
   }
   out->mode = mode_;
+  out->previous_major = options_->previous_major;
+  out->next_major = options_->next_major;
   out->kind = db_.kind;
   out->flags = protection_ | (db_.pending && db_.stop_asked ? static_cast<uint32_t>(wire::kStopAsked) : 0U) |
                (terminating_ ? static_cast<uint32_t>(wire::kIsTerminating) : 0U) |

@@ -10,6 +10,7 @@
 #include "agent/shim/image.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
+#include "agent/shim/upgrade.h"
 
 namespace mainstay::shimd {
 namespace {
@@ -55,7 +56,7 @@ size_t TakeInput(const char** argv, size_t argc) {
   // resolve to another version in PATH.
   char path[1100];
   Text(path, sizeof path)
-      .Add(o.bin_dir)
+      .Add(BinDirOf(o, request))
       .Add("/")
       .Add(spec.tool == wire::Tool::kRedisCheck ? o.server : spec.program);
   const char* argv[wire::kMaxToolArgs + 4] = {path};
@@ -75,8 +76,12 @@ size_t TakeInput(const char** argv, size_t argc) {
     env[n++] = passfile;
   }
   env[n] = nullptr;
-  if (spec.tool == wire::Tool::kInitScripts) {
-    ExecInitScripts(o, request.args, env);
+  if (strcmp(spec.program, "sh") == 0) {
+    if (spec.tool == wire::Tool::kInitScripts) {
+      ExecInitScripts(o, request.args, env);
+    } else {
+      ExecUpgrade(o, request, env);
+    }
     Complain("cannot execute /bin/sh");
     _exit(127);
   }
@@ -108,7 +113,10 @@ void Shim::StartTool(int peer, uint32_t seq, const char* payload, size_t size) {
   const ToolSpec* spec = FindTool(request.head.tool);
   const Engine of = request.head.tool == wire::Tool::kRedisCheck ? Engine::kRedis : Engine::kPostgresql;
   const bool foreign = options_->engine != of && request.head.tool < wire::Tool::kSwapData;
-  if (spec == nullptr || foreign) return refuse(Code::kNotAllowed, -1);
+  const bool upgrades =
+      request.head.tool == wire::Tool::kUpgrade || request.head.tool == wire::Tool::kRehearse;
+  if (spec == nullptr || foreign || (upgrades && options_->previous_major == 0))
+    return refuse(Code::kNotAllowed, -1);
   if (request.passfile[0] != 0 && !CheckValue(Value::kPath, options_->paths, request.passfile))
     return refuse(Code::kNotAllowed, -2);
   const int bad = CheckArguments(*spec, options_->paths, request.args, request.head.argc);

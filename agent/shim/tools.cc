@@ -12,6 +12,7 @@ using shim::wire::Tool;
 constexpr Option kInitdb[] = {
     {"-D", "--pgdata", Value::kPath},
     {"-k", "--data-checksums", Value::kNone},
+    {"", "--no-data-checksums", Value::kNone},
     {"-E", "--encoding", Value::kWord},
     {"", "--locale", Value::kWord},
     {"", "--no-locale", Value::kNone},
@@ -116,6 +117,11 @@ constexpr Option kDumpall[] = {
 };
 constexpr Option kInitScripts[] = {
     {"-l", "", Value::kNone}, {"-p", "", Value::kNumber}, {"-U", "", Value::kWord}, {"-d", "", Value::kName}};
+constexpr Option kUpgrade[] = {{"-D", "", Value::kSibling},
+                               {"-U", "", Value::kWord},
+                               {"-p", "", Value::kNumber},
+                               {"-P", "", Value::kNumber},
+                               {"-j", "", Value::kNumber}};
 
 #define MAINSTAY_OPTIONS(table) table, sizeof(table) / sizeof(table[0])
 constexpr ToolSpec kTools[] = {
@@ -133,6 +139,9 @@ constexpr ToolSpec kTools[] = {
     {Tool::kDump, "pg_dump", MAINSTAY_OPTIONS(kDump), Value::kNone, 0, false, "-f", true},
     {Tool::kDumpall, "pg_dumpall", MAINSTAY_OPTIONS(kDumpall), Value::kNone, 0, false, "-g", true},
     {Tool::kInitScripts, "sh", MAINSTAY_OPTIONS(kInitScripts), Value::kNone, 0, false, ""},
+    {Tool::kUpgrade, "sh", MAINSTAY_OPTIONS(kUpgrade), Value::kNone, 0, true, "-D"},
+    {Tool::kRehearse, "sh", MAINSTAY_OPTIONS(kUpgrade), Value::kNone, 0, false, "-D", true},
+    {Tool::kInitScratch, "initdb", MAINSTAY_OPTIONS(kInitdb), Value::kNone, 0, false, "-D", true},
     {Tool::kSwapData, "", nullptr, 0, Value::kSibling, 1, true, ""},
     {Tool::kRemoveStale, "", nullptr, 0, Value::kSibling, 1, false, ""},
 };

@@ -51,6 +51,7 @@ struct EngineRequest {
   PersistentState memory;     // kFreeze, kRemember, kPromote, kReopen: made durable before anything else
   Site site;                  // what the holder's database shows to the other site
   bool discard = false;       // kFollowSource
+  bool former_data = false;   // kFollow: the local data are from before a major upgrade, or its undoing
 };
 
 struct SendFreeze {

@@ -118,6 +118,7 @@ PeerReport Describe(const State& s, MonoTime now) {
   p.stream_age = now - StreamAt(s);
   p.node_silent = NodeIsSilent(s);
   p.site_since = s.saved.site.since;
+  p.programs = s.db.programs;
   return p;
 }
 

@@ -57,6 +57,13 @@ MonoTime NextOpeningAt(const State& state);
 // takeover waits for Settings::suspicion.
 const Member* NodeToProbe(const State& state);
 
+// Why this member cannot begin a major upgrade now, with the remedy; "" if it can.
+std::string UpgradeObstacle(const State& state, MonoTime now);
+// The local data are from before the last major upgrade, or from before its undoing.
+bool HasFormerData(const State& state);
+// This member keeps such data stopped, as the way back.
+bool IsHeld(const State& state);
+
 // This member's current heartbeat; the driver sends it to the peers every heartbeat interval.
 PeerReport Describe(const State& state, MonoTime now);
 

@@ -151,6 +151,13 @@ std::string DemotionWaitsFor(const State& s);  // "": nothing, or no demotion is
 void IngestSourceAsked(Context& c, const EngineDone& e);
 void IngestSourceFollowed(Context& c, const EngineDone& e, const EngineRequest& op);
 
+// ---- a major upgrade (upgrade_facts.cc, rows_upgrade.cc), rules U1-U3 ----
+bool OfCluster(const Record& r, const std::string& system_id);  // also data from before its upgrade
+bool SwapPending(const State& s);  // the upgrade is recorded, and its data lie beside the former ones
+bool Undoes(const State& s);       // the lock was released for this member's former data
+std::string RefuseUpgradeRequest(const Context& c, const AdminAsked& e);  // "": it may go on
+void NoteTakenData(const State& s, Record* acquired);
+
 // ---- rows ----
 // The pending durability request is in the record, so any primary will apply it.
 bool DurabilityRecorded(const State& s);

@@ -58,8 +58,7 @@ void MergeMembers(const Context& c, Record* r) {
   merge(self);
   for (const Peer& p : c.s.peers) {
     // A member with foreign data is not of this cluster.
-    if (!p.report.system_id.empty() && !r->cluster_id.empty() && p.report.system_id != r->cluster_id)
-      continue;
+    if (!p.report.system_id.empty() && !r->cluster_id.empty() && !OfCluster(*r, p.report.system_id)) continue;
     if (c.now - p.at > c.set().lease) continue;
     merge(p.report.self);
   }
@@ -155,6 +154,7 @@ void Remember(Context& c, const Record& r) {
   m.durability = r.durability;
   m.durability_asked = r.durability_asked;
   m.site = r.site;
+  m.upgrade = r.upgrade;
   if (!r.cluster_id.empty()) m.cluster_id = r.cluster_id;
   m.known.clear();
   for (const Member& member : r.members) Insert(&m.known, member.name);

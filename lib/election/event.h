@@ -100,6 +100,12 @@ struct SourceFindings {
   bool harmless = false;  // the local log after that holds no write of a client
 };
 
+// The major versions of a member that has the programs of two; else 0.
+struct Majors {
+  int32_t previous = 0, next = 0;
+  friend bool operator==(const Majors&, const Majors&) = default;
+};
+
 struct DbReport {
   MonoTime at;  // when the probe began
   DbState state = DbState::kUnknown;
@@ -138,6 +144,9 @@ struct DbReport {
   // Primary:
   std::vector<Standby> standbys;
   SourceReport source;
+  Majors programs;
+  int32_t major = 0;        // of the data, if there are two `programs`
+  std::string upgraded_id;  // of the data that kUpgrade has left beside these; "": there are none
 };
 
 // ---- operations of the engine, one at a time, in order ----
@@ -159,6 +168,9 @@ enum class EngineOp : uint8_t {
   kLeadStandbys,  // run as a standby that the other members may follow under `epoch`, and show `site`
   kFollowSource,  // stream from the source; with `discard`, rewind or clone first if need be
   kAskSource,     // compare the source's log with the local one
+  // For a major upgrade, with the database stopped:
+  kUpgrade,       // make upgraded data beside the present ones, which stay usable whatever happens
+  kSwapUpgraded,  // make `memory` durable, then put them in place; the present ones are spoilt from then on
   kFound [[deprecated("kBootstrap")]] = kBootstrap,
 };
 struct EngineDone {
@@ -179,7 +191,7 @@ struct EngineDone {
   // unknown until this much is replayed.
   uint64_t to_replay = 0;
   bool complete = false;  // kStop: clean shutdown, `offset` is the end of the log
-  std::string system_id;  // kBootstrap
+  std::string system_id;  // kBootstrap, kUpgrade
   SourceFindings findings;
 };
 // The shim confirmed that it will kill at `until` unless extended.
@@ -208,6 +220,7 @@ struct PeerReport {
   bool take = false;                // "you are the best: take over"
   bool node_silent = false;         // the node of record_epoch's holder does not answer the sender
   std::optional<Epoch> site_since;  // Site::since as the sender has stored it; absent: an older agent
+  Majors programs;
 };
 // One attempt to connect to the node of NodeToProbe() has ended. Answers need only be told after a miss.
 struct NodeProbed {
@@ -277,12 +290,15 @@ enum class AdminKind : uint8_t {
   kRestore,  // swap in the restored data, prepared beside the present ones
   kPromote,  // stop following the source, and accept writes
   kDemote,   // stop accepting writes, and follow the source
+  kUpgrade,  // to the next major version; the engine has rehearsed it
+  kUndoUpgrade,
+  kFinishUpgrade,  // give up the way back now
 };
 struct AdminAsked {
   std::string id;  // idempotency id
   AdminKind kind = AdminKind::kPause;
   Name target;
-  bool force = false;  // kFailover, kPromote, kDemote: accept the loss of acknowledged writes
+  bool force = false;  // kFailover, kPromote, kDemote, kUndoUpgrade: accept the loss of acknowledged writes
   Durability durability = Durability::kGuarded;
   bool source_stopped = false;  // kPromote: the administrator vouches that the source stays down
   bool dry_run = false;         // kPromote, kDemote: only say whether it would be refused

@@ -40,6 +40,8 @@ void SeeDamaged(Context& c, const std::string& version, std::string problem) {
 bool OtherCluster(const State& s, const Record& r) {
   if (s.memory.cluster_id.empty() || r.cluster_id.empty() || r.cluster_id == s.memory.cluster_id)
     return false;
+  // An upgrade that this member has not seen yet, or a record from before one that it has.
+  if (r.upgrade.former_id == s.memory.cluster_id || r.cluster_id == s.memory.upgrade.former_id) return false;
   return !s.db_known || s.db.empty || s.db.system_id != r.cluster_id;
 }
 

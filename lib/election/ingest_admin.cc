@@ -8,6 +8,14 @@ namespace {
 
 constexpr Duration kRestorePatience = std::chrono::minutes(5);  // until restored data are open
 constexpr Duration kMoveTimeout = std::chrono::seconds(45);     // of a promotion or a demotion
+constexpr Duration kUpgradeTimeout = std::chrono::hours(7);     // longer than the engine may take
+
+Duration LeastTimeout(AdminKind kind) {
+  if (kind == AdminKind::kRestore) return kRestorePatience;
+  if (kind == AdminKind::kUpgrade) return kUpgradeTimeout;
+  const bool moves = kind == AdminKind::kPromote || kind == AdminKind::kDemote;
+  return moves || kind == AdminKind::kUndoUpgrade ? kMoveTimeout : Duration{};
+}
 
 // A peer recently reported that it is primary.
 bool PrimarySeen(const Context& c) {
@@ -29,6 +37,8 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
     if (e.target == c.set().self.name) return e.target + " is the primary already";
     if (m == nullptr) return "no member " + e.target + "; see `mainstay status` for the members";
     if (m->no_failover) return e.target + " is tagged no_failover";
+    if (e.target == s.view->upgrade.held)
+      return e.target + " keeps the data from before the upgrade; see `mainstay upgrade --help`";
   }
   if (e.kind == AdminKind::kRestore && !c.set().database) return "only a database can be restored in place";
   if (e.kind == AdminKind::kRestore && s.view->site.following)
@@ -43,7 +53,7 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
     const Peer* p = FindPeer(s, e.target);
     if (p != nullptr && PeerFresh(s, *p, c.now)) return e.target + " is alive: stop its agent first";
   }
-  return "";
+  return RefuseUpgradeRequest(c, e);
 }
 
 // Fence and unfence never queue behind another request, which may depend on them.
@@ -124,11 +134,11 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
         answer(AdminStatus::kRefused, std::move(refusal));
         return;
       }
-      const bool moves = e.kind == AdminKind::kPromote || e.kind == AdminKind::kDemote;
-      const Duration at_least = e.kind == AdminKind::kRestore ? kRestorePatience
-                                : moves                       ? kMoveTimeout
-                                                              : Duration{};
-      s.admin = PendingAdmin{e, c.now, c.now + std::max(c.set().handover, at_least)};
+      s.admin = PendingAdmin{e, c.now, c.now + std::max(c.set().handover, LeastTimeout(e.kind))};
+      if (e.kind != AdminKind::kUndoUpgrade) return;
+      s.admin->kind = AdminKind::kSwitchover;
+      s.admin->target = s.view->upgrade.held;
+      s.admin->undoes = true;
       return;
     }
   }

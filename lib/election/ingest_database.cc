@@ -1,5 +1,6 @@
 // Updates the state from probes of the local database and from the results of operations on it.
 #include <algorithm>
+#include <utility>
 
 #include "lib/election/core_internal.h"
 
@@ -164,6 +165,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       // follow row would fire again at once, forever.
       if (s.db.state != DbState::kRunning) s.db.state = DbState::kStarting;
       s.db.empty = s.db.unopened = false;
+      if (op.former_data) s.db.system_id = op.memory.cluster_id;
       // An in-memory engine reports success only once it streams. Record that now: the primary may be gone
       // before the next probe.
       if (c.set().volatile_data && Present(s) && op.epoch == s.view->epoch && !s.frozen &&
@@ -200,6 +202,16 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
     case EngineOp::kLeadStandbys:
       LeadsStandbys(c, e, op);
       break;
+    case EngineOp::kUpgrade:
+      if (s.handover && s.handover->upgrade) s.handover->upgrade->system_id = e.system_id;
+      s.db.upgraded_id = e.system_id;
+      s.db.state = DbState::kStopped;
+      break;
+    case EngineOp::kSwapUpgraded:
+      s.db.system_id = std::exchange(s.db.upgraded_id, "");
+      s.db.state = DbState::kStopped;
+      s.frozen = false;
+      break;
     case EngineOp::kCheckpoint:
     case EngineOp::kFollowSource:
     case EngineOp::kAskSource:
@@ -209,7 +221,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       break;
   }
   if (op.op == EngineOp::kFreeze || op.op == EngineOp::kRemember || op.op == EngineOp::kPromote ||
-      op.op == EngineOp::kReopen || op.op == EngineOp::kLeadStandbys) {
+      op.op == EngineOp::kReopen || op.op == EngineOp::kLeadStandbys || op.op == EngineOp::kSwapUpgraded) {
     // A demotion waits for this news (X1).
     if (s.saved.site.since != op.memory.site.since) c.out.push_back(Notify{});
     s.saved = op.memory;
@@ -253,6 +265,7 @@ void IngestEngine(Context& c, const EngineDone& e) {
     case EngineOp::kPromote:
     case EngineOp::kReopen:
     case EngineOp::kLeadStandbys:
+    case EngineOp::kSwapUpgraded:
       // In another phase the operation is left over from an earlier term.
       if (s.phase == Phase::kOpening) s.opening->failure = e.detail;
       break;
@@ -260,6 +273,9 @@ void IngestEngine(Context& c, const EngineDone& e) {
       // The new names may be partly in effect, so the database's setting is unknown until it is set again.
       s.applied_key.clear();
       s.settled_at = UINT64_MAX;
+      break;
+    case EngineOp::kUpgrade:
+      if (s.handover && s.handover->upgrade) s.handover->upgrade->failure = e.detail;
       break;
     case EngineOp::kCheckpoint:
       if (s.handover && c.set().volatile_data) s.handover->problem = e.detail;

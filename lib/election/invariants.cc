@@ -45,6 +45,8 @@ const char* ViolatedInvariant(const State& state, const std::vector<Action>& act
     return "it opens its database without the lock or an armed fence";
   if (std::any_of(actions.begin(), actions.end(), OpensDatabase) && s.view->site.following)
     return "it opens its database although the cluster follows a source (X2)";
+  if (std::any_of(actions.begin(), actions.end(), OpensDatabase) && HasFormerData(s))
+    return "it opens data of another major version than the record's (U2)";
   return nullptr;
 }
 

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/election/site_json.h"
+#include "lib/election/upgrade_json.h"
 
 namespace mainstay::election {
 
@@ -27,6 +28,7 @@ std::string EncodePersistentState(const PersistentState& m) {
   j["cluster_id"] = m.cluster_id;
   j["known"] = m.known;
   PutSite(m.site, &j);
+  PutUpgrade(m.upgrade, &j);
   return j.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
 }
 
@@ -111,6 +113,9 @@ std::optional<PersistentState> DecodePersistentState(const std::string& text, st
   const absl::StatusOr<Site> site = ReadSite(JsonView(&j, "state"));
   if (!site.ok()) return bad("site");
   m.site = *site;
+  const absl::StatusOr<Upgrade> upgrade = ReadUpgrade(JsonView(&j, "state"));
+  if (!upgrade.ok()) return bad("upgrade");
+  m.upgrade = *upgrade;
   return m;
 }
 

@@ -32,6 +32,7 @@ struct PersistentState {
   std::string cluster_id;
   std::vector<Name> known;  // its members, plus candidates that asked for a freeze since; sorted
   Site site;
+  Upgrade upgrade;
   friend bool operator==(const PersistentState&, const PersistentState&) = default;
 };
 // One JSON object; engines store exactly this text.

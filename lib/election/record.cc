@@ -9,6 +9,7 @@
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/election/site_json.h"
+#include "lib/election/upgrade_json.h"
 
 namespace mainstay::election {
 namespace {
@@ -96,6 +97,7 @@ OrderedJson StateJson(const Record& r) {
   const size_t excess = r.history.size() > kMaxHistory ? r.history.size() - kMaxHistory : 0;
   if (!r.history.empty()) out["history"] = ToJsonArray(r.history, excess);
   PutSite(r.site, &out);
+  PutUpgrade(r.upgrade, &out);
   return out;
 }
 
@@ -254,6 +256,7 @@ absl::Status ReadState(const JsonView& from, Record* out) {
   MAINSTAY_RETURN_IF_ERROR(ReadMembers(from, out));
   MAINSTAY_RETURN_IF_ERROR(ReadRequests(from, out));
   MAINSTAY_ASSIGN_OR_RETURN(out->site, ReadSite(from));
+  MAINSTAY_ASSIGN_OR_RETURN(out->upgrade, ReadUpgrade(from));
   return ReadHistory(from, out);
 }
 

@@ -111,6 +111,25 @@ struct Site {
 };
 inline constexpr int64_t kMaxTurn = int64_t{1} << 60;
 
+// The last major upgrade of the database (rules U1-U3). It gives the data another system identifier.
+struct Upgrade {
+  enum class Step : uint8_t {
+    kNone,
+    kBegun,  // under way, or it failed: the former major version still serves
+    kDone,
+    kUndoing,  // the lock was released for `held`
+    kUndone,
+  };
+  Step step = Step::kNone;
+  int32_t from = 0, to = 0;  // major versions
+  std::string former_id;     // the cluster_id that the upgrade, or its undoing, replaced
+  Epoch since = 0;           // the term that began with that
+  uint64_t end = 0;          // of the former major version's log
+  Name held;                 // stays stopped with the former data, as the way back
+
+  friend bool operator==(const Upgrade&, const Upgrade&) = default;
+};
+
 inline constexpr size_t kMaxHistory = 32;
 inline constexpr size_t kMaxMembers = 16;
 inline constexpr size_t kMaxFailedOpenings = 16;
@@ -146,6 +165,7 @@ struct Record {
   std::optional<DurabilityRequest> durability_asked;
   std::vector<HistoryEntry> history;
   Site site;
+  Upgrade upgrade;
 
   friend bool operator==(const Record&, const Record&) = default;
   const Member* FindMember(const Name& name) const;
@@ -185,6 +205,7 @@ using Decoded [[deprecated("DecodeResult")]] = DecodeResult;
 // A damaged record, or one with a wrong checksum, yields `problem` and no `record`.
 DecodeResult Decode(const Document& document);
 
+const char* ToString(Upgrade::Step step);
 const char* ToString(Durability d);
 std::optional<Durability> ParseDurability(const std::string& text);
 

@@ -91,7 +91,7 @@ static bool SwitchoverNotBegun(const State& s) {
 
 bool SwitchoverImpossible(const Context& c) {
   const State& s = c.s;
-  if (!SwitchoverNotBegun(s) || !c.set().database) return false;
+  if (!SwitchoverNotBegun(s) || !c.set().database || s.admin->undoes) return false;
   // Do not refuse on a probe from before the request: the target may have joined since.
   if (s.db.at < s.admin->since) return false;
   return s.admin->target.empty() ? BestSuccessor(c, false).empty() : !StandbyStreams(s, s.admin->target);
@@ -105,10 +105,11 @@ void ActRefuseSwitchover(Context& c) {
 
 bool SwitchoverAsked(const Context& c) {
   const State& s = c.s;
-  const bool asked = SwitchoverNotBegun(s) &&
-                     (!c.set().database || (s.admin->target.empty() ? !BestSuccessor(c, true).empty()
-                                                                    : StandbyStreams(s, s.admin->target) &&
-                                                                          Ready(c, s.admin->target)));
+  const bool asked =
+      SwitchoverNotBegun(s) &&
+      (!c.set().database || s.admin->undoes ||
+       (s.admin->target.empty() ? !BestSuccessor(c, true).empty()
+                                : StandbyStreams(s, s.admin->target) && Ready(c, s.admin->target)));
   // No switchover while the lock's store is down: the lock could not be released.
   const bool reached = MustStepDown(s) || s.store_failures == 0;
   return (asked || MustStepDown(s)) && reached && EngineFree(s) && StoreIdle(s) && Permitted(s, c.now) &&
@@ -173,7 +174,8 @@ bool StoppedForHandover(const State& s) {
 
 bool HandoverStopped(const Context& c) {
   const State& s = c.s;
-  return StoppedForHandover(s) && !Restoring(s) && (!s.next_site || s.shutdown || s.memory.fenced);
+  return StoppedForHandover(s) && !Restoring(s) && !s.handover->upgrade &&
+         (!s.next_site || s.shutdown || s.memory.fenced);
 }
 
 void ActHandoverStopped(Context& c) {
@@ -183,7 +185,10 @@ void ActHandoverStopped(Context& c) {
   SetPhase(c, Phase::kReleasing);
 }
 
-bool HandoverFailed(const Context& c) { return StopEnded(c.s) && !StoppedForHandover(c.s); }
+bool HandoverFailed(const Context& c) {
+  const std::optional<Upgrading>& upgrade = c.s.handover->upgrade;
+  return StopEnded(c.s) && !StoppedForHandover(c.s) && !(upgrade && upgrade->ran);
+}
 
 void ActHandoverFailed(Context& c) { GiveUp(c, "the database did not stop; see `mainstay logs`"); }
 
@@ -210,6 +215,12 @@ void ActSwitchoverSeen(Context& c) {
   const bool good = target.empty() || now == target;
   const std::string is = c.s.view->site.following ? " is the standby leader" : " is the primary";
   c.facts = now;
+  if (good && c.s.admin->undoes) {
+    FinishAdminRequest(
+        c, AdminStatus::kDone,
+        now + " is the primary now, with the data from before the upgrade; the others copy them");
+    return;
+  }
   FinishAdminRequest(c, good ? AdminStatus::kDone : AdminStatus::kFailed,
                      good ? now + is + " now" : target + " did not take over; " + now + is);
 }

@@ -102,6 +102,30 @@ bool Restoring(const State& s);  // a restore in place is stopping the database
 bool RestoreAt(const State& s, Restore::Step step);
 void EndRestore(Context& c, const std::string& problem);  // "": it succeeded
 
+// rows_upgrade.cc
+bool UpgradeToAnnounce(const Context& c);
+void ActAnnounceUpgrade(Context& c);
+bool UpgradeAnnounced(const Context& c);
+void ActStopForUpgrade(Context& c);
+bool UpgradeUnwanted(const Context& c);
+void ActUpgradeUnwanted(Context& c);
+bool UpgradeFailed(const Context& c);
+void ActUpgradeFailed(Context& c);
+bool UpgradeToRun(const Context& c);
+void ActRunUpgrade(Context& c);
+bool UpgradeToCommit(const Context& c);
+void ActCommitUpgrade(Context& c);
+bool UpgradeCommitted(const Context& c);
+void ActOpenUpgraded(Context& c);
+bool SwapDue(const Context& c);
+void ActSwapUpgraded(Context& c);
+bool UpgradeDone(const Context& c);
+void ActUpgradeDone(Context& c);
+bool HoldOver(const Context& c);
+void ActEndHold(Context& c);
+bool HeldRuns(const Context& c);
+void ActStopHeld(Context& c);
+
 // rows_source.cc
 bool Demoting(const State& s);  // `mainstay demote` was accepted and has no answer yet
 bool EngineFree(const State& s);

@@ -16,7 +16,7 @@ bool MembersChanged(const Context& c) {
   if (s.view->cluster_id.empty() && !s.db.system_id.empty()) return true;
   for (const Peer& p : s.peers) {
     if (!PeerFresh(s, p, c.now) || p.report.self.name.empty()) continue;
-    if (!p.report.system_id.empty() && p.report.system_id != s.view->cluster_id) continue;
+    if (!p.report.system_id.empty() && !OfCluster(*s.view, p.report.system_id)) continue;
     const Member* m = s.view->FindMember(p.report.name);
     if (m == nullptr ? s.view->members.size() < kMaxMembers : !(*m == p.report.self)) return true;
   }

@@ -62,7 +62,7 @@ bool CanOpen(const Context& c) {
   const State& s = c.s;
   return c.set().database && FenceStands(c) && s.db_known && !s.db.empty && EngineIdle(s) && !s.db.writable &&
          !s.opening->failure && s.open_epoch == 0 && c.now >= s.engine_retry && !s.view->cluster_id.empty() &&
-         !s.memory.fenced && !s.shutdown && !s.next_site &&
+         !s.memory.fenced && !s.shutdown && !s.next_site && !HasFormerData(s) &&
          !s.writes.sync_uncertain;  // a pending write of the voters could make these names too loose
 }
 
@@ -149,8 +149,9 @@ bool OpenUnwanted(const Context& c) {
   const State& s = c.s;
   const bool second = s.db_known && s.db.empty && SecondCluster(c);
   const bool restores = c.set().bootstrap_resumes && s.engine.op == EngineOp::kBootstrap;  // maybe for hours
-  return (c.s.memory.fenced || c.s.shutdown || second) && c.set().database && (EngineIdle(c.s) || restores) &&
-         StoreIdle(c.s) && c.s.open_epoch == 0 && !c.s.db.writable;
+  const bool former = HasFormerData(s) && !SwapPending(s);
+  return (c.s.memory.fenced || c.s.shutdown || second || former) && c.set().database &&
+         (EngineIdle(c.s) || restores) && StoreIdle(c.s) && c.s.open_epoch == 0 && !c.s.db.writable;
 }
 
 void ActOpenUnwanted(Context& c) {

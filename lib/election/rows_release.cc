@@ -57,6 +57,7 @@ void ActRelease(Context& c) {
   if (r.failed_openings.size() > kMaxFailedOpenings) r.failed_openings.erase(r.failed_openings.begin());
   if (AdminIs(s, AdminKind::kSwitchover)) {
     r.pending = Pending{s.admin->id, s.admin->target};
+    if (s.admin->undoes && r.upgrade.held == s.admin->target) r.upgrade.step = Upgrade::Step::kUndoing;
   } else if (end && !r.paused && !s.demotion->successor.empty()) {  // a named one would ignore the pause
     r.pending = Pending{"shutdown", s.demotion->successor};
   }
@@ -79,6 +80,8 @@ void ActReleased(Context& c) {
 void GiveUp(Context& c, const std::string& why) {
   State& s = c.s;
   EndRestore(c, why);
+  if (AdminIs(s, AdminKind::kUpgrade))
+    FinishAdminRequest(c, AdminStatus::kFailed, why + "; `mainstay status` shows which version serves");
   SetPhase(c, Phase::kStepdown);
   s.demotion->log_end.reset();
   StartKill(c);

@@ -16,6 +16,7 @@ static bool MayFollow(const Context& c) {
       c.now < s.engine_retry)
     return false;
   if (s.view->holder_name == c.set().self.name || s.memory.fenced || s.shutdown) return false;
+  if (IsHeld(s)) return false;
   // Q1: a member that froze or was promoted does not stream until it reads a record of another holder, of
   // that epoch or later.
   if (s.view->epoch < s.memory.promised && !InjectedBug(Bug::kNoSup)) return false;
@@ -29,7 +30,7 @@ bool FollowDue(const Context& c) {
   const State& s = c.s;
   if (!MayFollow(c)) return false;
   const bool down = s.db.state == DbState::kStopped || s.db.state == DbState::kDead || s.db.empty;
-  return down || s.following_epoch != s.view->epoch ||
+  return down || HasFormerData(s) || s.following_epoch != s.view->epoch ||
          !SameLeader(s.following, *s.view->FindMember(s.view->holder_name));
 }
 
@@ -58,6 +59,7 @@ void ActFollow(Context& c) {
   op.op = EngineOp::kFollow;
   op.epoch = s.view->epoch;
   op.leader = leader;
+  op.former_data = HasFormerData(s);
   c.facts = leader.name + " at " + leader.db_address + ", epoch " + std::to_string(s.view->epoch);
   StartEngine(c, std::move(op));
 }

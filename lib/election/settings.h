@@ -55,6 +55,8 @@ struct Settings {
   bool bootstrap_resumes = false;
   // The configuration names an outside source. A new cluster then begins as its follower.
   bool has_source = false;
+  // How long a member keeps the data from before a major upgrade. 0: none does.
+  Duration upgrade_hold = std::chrono::hours(1);
 };
 
 // "" when safe; otherwise the arithmetic and the remedy, one line for each problem.

@@ -81,10 +81,18 @@ struct Opening {
   std::optional<std::string> failure;  // why Bootstrap, Promote or Reopen failed; none is tried again
 };
 
-// The clean stop of a primary: for a switchover, a shutdown, a fence or a restore.
+// A major upgrade between the stop and the commit (rows_upgrade.cc).
+struct Upgrading {
+  bool ran = false;                    // kUpgrade was begun
+  std::string system_id;               // of the upgraded data, once they are complete
+  std::optional<std::string> failure;  // of kUpgrade
+};
+
+// The clean stop of a primary: for a switchover, a shutdown, a fence, a restore or an upgrade.
 struct Handover {
   enum class Step : uint8_t { kCheckpoint, kStop };
   Step step = Step::kCheckpoint;
+  std::optional<Upgrading> upgrade;
   std::string problem;  // why an in-memory database does not answer; stopping it would lose its data
 };
 
@@ -112,7 +120,8 @@ struct PendingAdmin : AdminAsked {
   MonoTime since;
   MonoTime deadline;
   bool handed_over = false;  // kSwitchover: the database was stopped for it, so it is not tried again
-  // kPromote, kDemote:
+  bool undoes = false;       // kSwitchover: to the member that has the data from before the upgrade
+  // kPromote, kDemote; `begun` also kUpgrade:
   uint64_t ask = 0;  // the id of its kAskSource
   std::optional<SourceFindings> findings;
   bool begun = false;

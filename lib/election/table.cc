@@ -1,6 +1,6 @@
 // Every decision of the election (failover, switchover, lease renewal, bootstrap) in the order in which they
 // are tried, with the sentences of `mainstay why`. rows_internal.h says which rows_*.cc has a condition or an
-// action. Rules R, Q, S and X: docs/ARCHITECTURE.md.
+// action. Rules R, Q, S, U and X: docs/ARCHITECTURE.md.
 #include "lib/election/table.h"
 
 #include <iterator>
@@ -84,6 +84,43 @@ const Row kRows[] = {
     {"promote.open", In(Phase::kPrimary), "the record says that the cluster no longer follows",
      "The promotion is recorded: open the database for writes.", "opening", false, PromotionRecorded,
      ActOpenPromoted},
+
+    // ---- A major upgrade ----
+    // So that an upgrade which kills this member is not begun again and again.
+    {"upgrade.announce", In(Phase::kPrimary), "an upgrade was rehearsed and is to begin",
+     "Record that the upgrade begins.", "", true, UpgradeToAnnounce, ActAnnounceUpgrade},
+    {"upgrade.start", In(Phase::kPrimary), "the record says that the upgrade begins",
+     "Stop the database cleanly, to upgrade it to the next major version.", "handover", false,
+     UpgradeAnnounced, ActStopForUpgrade},
+    // The one write that decides which major version serves (U1).
+    {"upgrade.open", In(Phase::kHandover), "the record names the upgraded data",
+     "The upgrade is recorded: open the upgraded data.", "opening", false, UpgradeCommitted, ActOpenUpgraded},
+    {"upgrade.unwanted", In(Phase::kHandover),
+     "a shutdown or a fence was requested before the upgraded data "
+     "were complete",
+     "Give up the upgrade: the former major version stays.", "stepdown", false, UpgradeUnwanted,
+     ActUpgradeUnwanted},
+    {"upgrade.failed", In(Phase::kHandover), "the database did not stop cleanly, or could not be upgraded",
+     "The upgrade failed: open the former major version again.", "opening", false, UpgradeFailed,
+     ActUpgradeFailed},
+    {"upgrade.run", In(Phase::kHandover), "the database has stopped cleanly for an upgrade",
+     "Upgrade the data; the former ones stay usable.", "", false, UpgradeToRun, ActRunUpgrade},
+    {"upgrade.term", In(Phase::kHandover), "the upgraded data are complete",
+     "Record the upgraded data under a new epoch: only this member has them.", "", false, UpgradeToCommit,
+     ActCommitUpgrade},
+    // Also without the lock: the agent may have died just after the write.
+    {"upgrade.swap", In(Phase::kOpening, Phase::kReplica),
+     "the record names the upgraded data that lie beside this member's", "Put the upgraded data in place.",
+     "", false, SwapDue, ActSwapUpgraded},
+    {"upgrade.done", In(Phase::kPrimary), "the record shows the requested change",
+     "The request about the upgrade is done.", "", true, UpgradeDone, ActUpgradeDone},
+    {"upgrade.finish", In(Phase::kPrimary),
+     "a member has kept the former data for long enough, or an administrator asked",
+     "Give up the way back: the member that kept the former data upgrades them too.", "", false, HoldOver,
+     ActEndHold},
+    // Nobody shall read its stale data (U3).
+    {"replica.held", In(Phase::kReplica), "this member keeps the data from before the upgrade, and they run",
+     "Stop the database: its data are the way back from the upgrade.", "", false, HeldRuns, ActStopHeld},
 
     // ---- This member won the lock: open its database ----
     // Programs that elect a leader and have no database (lib/lease/elector.h).

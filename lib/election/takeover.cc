@@ -77,6 +77,8 @@ std::optional<Cause> PresentCause(const State& s, MonoTime now, MonoTime* since)
     *since = wanted ? s.seen_at : std::max(s.seen_at, NextOpeningAt(s));
     if (!wanted && r.pending.has_value() && !r.pending->target.empty()) *since += s.set->freeze_wait;
     if (own && !wanted) *since += s.set->freeze_wait * 2;
+    // The member that was held must start its database first.
+    if (!wanted && r.upgrade.step == Upgrade::Step::kUndoing) *since += LeaseWait(s);
     return Cause::kReleased;
   }
   const bool quorum = QuorumTakeover(s);
@@ -119,8 +121,9 @@ bool NeverOpened(const State& s) { return s.memory.lineage == 0 || s.db.unopened
 
 bool SelfComplete(const State& s) {
   const Record& r = *s.view;
-  if (UnopenedMine(s)) return true;
   const Position mine = OwnPosition(s);
+  if (HasFormerData(s)) return Undoes(s) && mine.offset >= r.upgrade.end;
+  if (UnopenedMine(s)) return true;
   if (!OnLineage(s, mine)) return false;
   // The data of the holder itself: whatever was acknowledged in this term was flushed here first.
   if (r.holder_name == s.set->self.name && s.memory.held == r.epoch) return true;
@@ -136,6 +139,8 @@ bool MayLead(const State& s, MonoTime now) {
   if (!set.database) return true;
   if (s.db.empty || !s.db_known) return false;
   if (s.lock != LockView::kPresent) return true;
+  // U2: such data lack every write since the upgrade.
+  if (HasFormerData(s)) return Undoes(s) || (now < s.forced_until && s.forced_loss);
   // With in-memory data the last term's data may be gone everywhere; DecideTakeover handles that.
   if (set.volatile_data) return true;
   return OnLineage(s, OwnPosition(s)) || UnopenedMine(s) || (now < s.forced_until && s.forced_loss);
@@ -236,6 +241,7 @@ Record AcquiredRecord(const Context& c) {
     r.durability = WantedDurability(s);
     r.durability_asked = s.memory.durability_asked;
     r.site = s.memory.site;
+    r.upgrade = s.memory.upgrade;
   }
   // A cluster that begins with a source follows it, even if its data were there before: they may be a copy.
   const bool begins = s.memory.cluster_id.empty() && (s.view == nullptr || s.view->cluster_id.empty());
@@ -252,6 +258,7 @@ Record AcquiredRecord(const Context& c) {
   r.freeze = 0;
   r.pending.reset();
   r.release = Release{};
+  NoteTakenData(s, &r);
   r.cluster_id = !s.db.system_id.empty() ? s.db.system_id : s.memory.cluster_id;
   r.history.push_back(HistoryEntry{r.epoch, r.holder_name, s.last_reason, 0});
   if (r.history.size() > kMaxHistory) r.history.erase(r.history.begin());

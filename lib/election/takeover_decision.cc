@@ -371,6 +371,8 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
   if (SelfComplete(s))
     return {TakeoverDecision::kTake, s.set->self.name,
             "has every write of this term (" + DescribeAnswers(all) + ")"};
+  if (Undoes(s))
+    return {TakeoverDecision::kBlocked, "", "this member lacks the last writes from before the upgrade"};
   if (forced) return DecideAsync(s, all, over, true, now);
   return SyncMode(s) ? DecideSync(s, all, over) : DecideAsync(s, all, over, false, now);
 }

@@ -29,6 +29,7 @@ struct Description {
   bool has_stream = false;      // they are snapshots and the replication stream, not files and WAL
   bool has_dumps = false;       // `mainstay dump`
   bool has_source = false;      // the section source, `mainstay promote` and `mainstay demote` apply
+  bool has_upgrade = false;     // the section upgrade and `mainstay upgrade` apply
   bool has_wal_volume = false;  // its own metrics report the data's volume and that one
   bool volatile_data = false;   // a server that restarts may come back with older data, or none
 };
@@ -41,6 +42,7 @@ inline constexpr Description kPostgresql = {.name = "postgresql",
                                             .has_backups = true,
                                             .has_dumps = true,
                                             .has_source = true,
+                                            .has_upgrade = true,
                                             .has_wal_volume = true};
 inline constexpr Description kRedis = {
     .name = "redis", .section = "redis", .has_backups = true, .has_stream = true, .volatile_data = true};

@@ -76,6 +76,14 @@ struct Loss {
   std::optional<int64_t> keys_here, keys_there;  // key counts at that time: this member, the primary
 };
 
+// The last rehearsal of a major upgrade on this member (Engine::Rehearse).
+struct Rehearsal {
+  uint64_t ended = 0;  // how many have, since the agent started
+  bool running = false;
+  bool passed = false;
+  std::string report;  // lines for people: problems with their remedies, or notes and the expected outage
+};
+
 // Results of the last probe for `mainstay status` and metrics. The election does not use them.
 struct Details {
   std::string version;                       // "15.20"
@@ -112,6 +120,7 @@ struct Details {
   FormerTimelines former_timelines;  // the newest kMaxFormerTimelines
 };
 
+inline absl::Status NoUpgrades() { return absl::FailedPreconditionError("this engine has no major upgrade"); }
 inline absl::Status NoSources() {
   return absl::FailedPreconditionError("this engine cannot follow a source");
 }
@@ -174,6 +183,19 @@ class Engine {
                                  election::SourceFindings* /*findings*/, MonoTime /*deadline*/) {
     return NoSources();
   }
+
+  // For engines with a major upgrade; see election::EngineOp. FollowUpgraded is their kFollow with `former_data`.
+  virtual absl::StatusOr<std::string> Upgrade(MonoTime /*deadline*/) { return NoUpgrades(); }
+  virtual absl::Status SwapUpgraded(const election::EngineRequest& /*op*/, MonoTime /*deadline*/) {
+    return NoUpgrades();
+  }
+  virtual absl::Status FollowUpgraded(const election::EngineRequest& /*op*/, MonoTime /*deadline*/) {
+    return NoUpgrades();
+  }
+  // Begins to rehearse the upgrade beside the running database, unless that is under way. It changes no data.
+  // Any thread; these two do not block.
+  virtual absl::Status Rehearse() { return NoUpgrades(); }
+  virtual Rehearsal LastRehearsal() { return {}; }
 
   // Called whenever the membership changes, for engines whose databases know each other only by address. Any
   // thread; does not block.

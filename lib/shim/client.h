@@ -96,9 +96,10 @@ struct State {
   int pid = 0;  // main process in the shim's PID namespace; 0 none
   MonoTime started_at;
   std::optional<Armed> armed;
-  Epoch epoch = 0;       // highest seen
-  uint32_t flags = 0;    // wire::StateFlags
-  uint32_t tool_id = 0;  // running tool, 0 none
+  Epoch epoch = 0;                         // highest seen
+  uint32_t flags = 0;                      // wire::StateFlags
+  uint32_t tool_id = 0;                    // running tool, 0 none
+  int previous_major = 0, next_major = 0;  // of --previous-bin-dir and --bin-dir; 0 without the former
   uint32_t last_tool_id = 0;
   ToolEnd last_tool_end = ToolEnd::kExited;
   int last_tool_status = 0;

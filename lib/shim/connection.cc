@@ -142,6 +142,8 @@ State FromWire(const wire::State& s) {
   out.epoch = s.epoch;
   out.flags = s.flags;
   out.tool_id = s.tool_id;
+  out.previous_major = s.previous_major;
+  out.next_major = s.next_major;
   out.last_tool_id = s.last_tool_id;
   out.last_tool_end = s.last_tool_end;
   out.last_tool_status = s.last_tool_status;

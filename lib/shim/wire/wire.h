@@ -199,6 +199,9 @@ enum class Tool : uint8_t {
   kDumpall = 11,
   kRecover = 20,      // postgres --single -D <data>.<suffix>: recovers data beside the database
   kInitScripts = 21,  // the scripts in the shim's --init-dirs; -l only lists them
+  kUpgrade = 22,      // pg_upgrade --link, from the data into <data>.<suffix>
+  kRehearse = 23,     // the same beside the running database, up to a restore of its schema; it gives way
+  kInitScratch = 24,  // initdb beside the running database; it gives way
   // Directory work by the shim itself, as the database's user, in a process of its own (a hung disk never
   // blocks the shim).
   // args: NEW: <data> and NEW change places atomically, then the old one becomes <data>.old-<unix seconds>
@@ -316,11 +319,12 @@ struct State {
   int32_t pid;  // main process, 0 none
   Phase phase;
   Mode mode;
-  uint16_t pad1;
-  StartKind kind;         // of the last start
-  uint32_t flags;         // StateFlags
-  uint32_t tool_id;       // the running tool, 0 none
-  uint32_t last_tool_id;  // the last one that ended
+  uint8_t previous_major;  // of --previous-bin-dir, 0 without one
+  uint8_t next_major;      // of --bin-dir then
+  StartKind kind;          // of the last start
+  uint32_t flags;          // StateFlags
+  uint32_t tool_id;        // the running tool, 0 none
+  uint32_t last_tool_id;   // the last one that ended
   ToolEnd last_tool_end;
   int32_t last_tool_status;
   uint32_t pad2;
