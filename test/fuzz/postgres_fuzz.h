@@ -12,6 +12,7 @@
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/progress.h"
+#include "lib/engine/postgres/datadir/upgrade_kit.h"
 #include "lib/engine/postgres/sql/conninfo.h"
 #include "lib/engine/postgres/sql/names.h"
 #include "lib/engine/postgres/sql/site_text.h"
@@ -87,6 +88,38 @@ inline void FuzzConf(const std::string& text) {
   }
 }
 
+class FuzzKitVisitor : public KitVisitor {
+ public:
+  absl::Status Directory(const std::string& path) override {
+    FuzzCheck(!path.empty() && path[0] != '/' && path.find("..") == std::string::npos,
+              "a path of a kit leaves its directory");
+    return absl::OkStatus();
+  }
+  absl::Status Link(const std::string& path, const std::string& former_path) override {
+    return Directory(path).ok() ? Directory(former_path) : absl::OkStatus();
+  }
+  absl::Status File(const std::string& path, uint64_t size) override {
+    left_ = size;
+    return Directory(path);
+  }
+  absl::Status Bytes(absl::string_view bytes) override {
+    FuzzCheck(bytes.size() <= left_, "a file of a kit is longer than it says");
+    left_ -= bytes.size();
+    return absl::OkStatus();
+  }
+
+ private:
+  uint64_t left_ = 0;
+};
+
+inline void FuzzKit(std::string text) {
+  FILE* kit = fmemopen(text.data(), text.size(), "rb");
+  if (kit == nullptr) return;
+  FuzzKitVisitor visitor;
+  ReadKit(kit, &visitor).IgnoreError();
+  FuzzCheck(fclose(kit) == 0, "a kit in memory cannot be closed");
+}
+
 inline void FuzzPostgres(const uint8_t* data, size_t size) {
   if (size == 0) return;
   const std::string text(reinterpret_cast<const char*>(data) + 1, size - 1);
@@ -138,6 +171,9 @@ inline void FuzzPostgres(const uint8_t* data, size_t size) {
     }
     case 'f':
       FuzzConf(text);
+      break;
+    case 'k':
+      FuzzKit(text);
       break;
     default:
       FuzzNames(text);

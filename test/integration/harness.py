@@ -31,7 +31,8 @@ from workload import Load, Late, Session, compare
 
 PG_BIN = os.environ.get("MAINSTAY_PG_BIN", "/usr/lib/postgresql/15/bin")
 APP = "app"
-ADMIN = ("switchover", "failover", "pause", "resume", "restart", "reload", "reinit", "fence", "unfence", "forget", "durability", "promote", "demote")
+ADMIN = ("switchover", "failover", "pause", "resume", "restart", "reload", "reinit", "fence", "unfence", "forget", "durability", "promote", "demote",
+         "upgrade")
 
 
 class Failure(AssertionError):
@@ -107,7 +108,7 @@ class Member:
 
     def start_shim(self):
         c = self.cluster
-        argv = [os.path.join(c.bin, "mainstay-shim"), "--socket", self.shim_socket, "--bin-dir", PG_BIN, "--data-dir", self.data_dir,
+        argv = [os.path.join(c.bin, "mainstay-shim"), "--socket", self.shim_socket, *self.programs(), "--data-dir", self.data_dir,
                 "--mode", c.shim_mode, "--path", c.secrets]
         argv += c.shim_options
         if not c.relay:
@@ -115,6 +116,9 @@ class Member:
         if c.user:
             argv += ["--user", c.user]
         self.shim = procs.Proc(f"{self.name}/shim", argv, self.shim_log, scratch=c.scratch, env=c.environment(), **self.outputs("shim"))
+
+    def programs(self):
+        return ["--bin-dir", PG_BIN]
 
     def start_agent(self):
         c = self.cluster

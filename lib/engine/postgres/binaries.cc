@@ -24,6 +24,7 @@ absl::StatusOr<int> Binaries::BinaryMajor(MonoTime deadline) {
 int Binaries::ConfMajor() const { return binary_major_ != 0 ? binary_major_ : dir_.Major().value_or(15); }
 
 absl::Status Binaries::CheckVersions(MonoTime deadline) {
+  if (binary_major_ != dir_.Major().value_or(binary_major_)) binary_major_ = 0;  // the shim may have two
   MAINSTAY_ASSIGN_OR_RETURN(const int binaries, BinaryMajor(deadline));
   const absl::Status fits = CheckMajors(binaries);
   if (!fits.ok()) binary_major_ = 0;  // the shim may come back with other binaries
@@ -35,11 +36,9 @@ absl::Status Binaries::CheckMajors(int binaries) const {
   if (dir_.Empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const int data, dir_.Major());
   if (data == binaries) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the data in ", dir_.path(), " are from PostgreSQL ", data, ", the binaries from ",
-                   binaries, ": start ", data,
-                   " again (Kubernetes: image.tag). To change the version, move the data to a new cluster: "
-                   "docs/KUBERNETES.md, Versions of the server"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the data in ", dir_.path(), " are from PostgreSQL ", data, ", the binaries from ", binaries,
+      ": start ", data, " again (Kubernetes: image.tag). To change the version, see docs/MAJOR_UPGRADE.md"));
 }
 
 absl::StatusOr<ControlData> Binaries::ReadControlData(const std::string& dir, MonoTime deadline) {

@@ -72,6 +72,7 @@ constexpr char kSampleOrder[] =
 }  // namespace
 
 const char* SampleOrderSql() { return kSampleOrder; }
+const char* CollationsInUseSql() { return kCollationsInUse; }
 
 CollationCheck::CollationCheck(const Instance& instance, ControlSession& control)
     : options_(instance.options),

@@ -32,6 +32,9 @@ namespace mainstay::engine::postgres {
 
 // A query for the hash of the order in which the database's default collation puts the sample.
 const char* SampleOrderSql();
+// The rest of a query, after a first column on pg_collation c: the recorded and the actual version of those that
+// indexes use. $1: also of the one that stands for the database's default.
+const char* CollationsInUseSql();
 
 class CollationCheck {
  public:

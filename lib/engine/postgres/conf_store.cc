@@ -122,9 +122,10 @@ absl::StatusOr<std::vector<std::string>> ConfStore::EditedFiles() const {
 
 absl::Status ConfStore::WriteRole(const std::string& dir, const RoleState& role) {
   const Settings settings = ServerSettings(dir);
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const std::string text,
-      BuildConf({&options_, &settings, binaries_.ConfMajor(), &minimums_, summarize_}, role));
+  // Around an upgrade, new data beside the present ones may have another version.
+  const int major = DataDir(dir, options_.member).Major().value_or(binaries_.ConfMajor());
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text,
+                            BuildConf({&options_, &settings, major, &minimums_, summarize_}, role));
   return WriteOwnFile(dir, kConfName, text);
 }
 

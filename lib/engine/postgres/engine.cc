@@ -84,6 +84,7 @@ PostgresEngine::PostgresEngine(Options options)
       detacher_(instance_, control_, conf_),
       follower_(instance_, guard_, control_, conf_, wal_, leader_, slots_, postmaster_, detacher_),
       source_(instance_, guard_, control_, conf_, wal_, leader_, postmaster_, detacher_, follower_),
+      upgrader_(instance_, control_, conf_, wal_, leader_, postmaster_, follower_),
       probe_(&canceller_),
       login_(&canceller_),
       background_(nullptr),
@@ -171,7 +172,33 @@ absl::Status PostgresEngine::Follow(const election::Member& leader, election::Ep
   conf_.LoadRole();
   // A restarted agent did not see this member as primary, but clients may still be routed here.
   if (conf_.role().primary && options_.known_address) former_primary_.OnPrimary();
+  MAINSTAY_RETURN_IF_ERROR(upgrader_.GiveUp(deadline));
   return follower_.Follow(leader, epoch, cluster_id, deadline);
+}
+
+// ---- a major upgrade ----
+
+absl::Status PostgresEngine::Rehearse() {
+  upgrader_.background().Rehearse();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> PostgresEngine::Upgrade(MonoTime deadline) {
+  BeginOperation();
+  return upgrader_.Upgrade(deadline);
+}
+
+absl::Status PostgresEngine::SwapUpgraded(const election::EngineRequest& op, MonoTime deadline) {
+  BeginOperation();
+  MAINSTAY_RETURN_IF_ERROR(SavePersistentState(op.memory));
+  if (dir_.SystemId().value_or("") == op.memory.cluster_id) return absl::OkStatus();  // its answer was lost
+  return upgrader_.Swap(deadline);
+}
+
+absl::Status PostgresEngine::FollowUpgraded(const election::EngineRequest& op, MonoTime deadline) {
+  BeginOperation();
+  conf_.LoadRole();
+  return upgrader_.Follow(op, deadline);
 }
 
 // ---- persistent state ----

@@ -52,6 +52,7 @@
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/sync_set.h"
 #include "lib/engine/postgres/tls_check.h"
+#include "lib/engine/postgres/upgrader.h"
 #include "lib/engine/postgres/wal_position.h"
 #include "lib/shim/client.h"
 
@@ -91,6 +92,11 @@ class PostgresEngine : public Engine {
                             MonoTime deadline) override;
   absl::Status AskSource(const election::EngineRequest& op, election::SourceFindings* findings,
                          MonoTime deadline) override;
+  absl::StatusOr<std::string> Upgrade(MonoTime deadline) override;
+  absl::Status SwapUpgraded(const election::EngineRequest& op, MonoTime deadline) override;
+  absl::Status FollowUpgraded(const election::EngineRequest& op, MonoTime deadline) override;
+  absl::Status Rehearse() override;
+  Rehearsal LastRehearsal() override { return upgrader_.background().LastRehearsal(); }
   void Cancel() override;
   uint64_t Progress() const override { return board_.progress(); }
 
@@ -219,6 +225,7 @@ class PostgresEngine : public Engine {
   Detacher detacher_;
   Follower follower_;
   SourceFollower source_;
+  Upgrader upgrader_;
 
   Connection probe_;                   // agent's role: the long-lived probe session
   bool health_query_pending_ = false;  // the query pending on probe_ is the health query

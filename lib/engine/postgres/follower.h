@@ -61,6 +61,9 @@ class Follower {
                        const Position& at, const Ancestry& ancestry, MonoTime deadline);
   absl::Status CloneOnly(Connection* session, const Target& target, const PrimaryInfo& facts,
                          MonoTime deadline);
+  // For Upgrader too: one member at a time, and with a backoff.
+  absl::Status CloneInstead(Connection* session, Target target, const PrimaryInfo& facts,
+                            const std::string& why, MonoTime deadline);
 
  private:
   // follower.cc
@@ -82,8 +85,6 @@ class Follower {
   absl::Status Rejoin(Connection* session, const Target& target, PrimaryInfo facts, const Ancestry& ancestry,
                       MonoTime deadline);
   absl::Status Rewind(Connection* session, const Target& target, PrimaryInfo facts, MonoTime deadline);
-  absl::Status CloneInstead(Connection* session, Target target, const PrimaryInfo& facts,
-                            const std::string& why, MonoTime deadline);
   // Runs `work` and reports its start and end for the audit log (Options::told).
   absl::Status RunAudited(const char* action, const Target& target,
                           const std::function<absl::Status()>& work);

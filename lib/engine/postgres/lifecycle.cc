@@ -54,6 +54,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
   fence_guard_.Notice(state);
   // Swap only after the new term is persisted, so that restored data are never taken for the previous term's.
   if (op.restored) MAINSTAY_RETURN_IF_ERROR(PutRestored(deadline));
+  MAINSTAY_RETURN_IF_ERROR(upgrader_.GiveUp(deadline));
   conf_.LoadRole();
   if (!state.running()) {
     if (dir_.Empty()) return absl::FailedPreconditionError("there are no data to open");

@@ -220,6 +220,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   KeepAccounts(*report, deadline);
   conf_.KeepSummaries(*report, deadline);
   CheckRisks(deadline);
+  upgrader_.Upkeep(*report, deadline);
   collations_.Step(report->writable && conf_.role().primary, deadline);
 }
 
@@ -232,6 +233,7 @@ DbReport PostgresEngine::Probe(MonoTime deadline) {
   const auto state = shim_status_.Ask(&shim_, deadline);
   if (!state.ok()) return report;
   fence_guard_.Notice(*state);
+  upgrader_.Report(*state, &report);
   Identify(state->running(), &report);
   if (!state->running()) {
     ProbeStopped(*state, &report);

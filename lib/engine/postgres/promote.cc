@@ -98,6 +98,7 @@ absl::StatusOr<LogEnd> PostgresEngine::PromoteStandby(const election::EngineRequ
   MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", role.sync, deadline));
   MAINSTAY_RETURN_IF_ERROR(fence_guard_.AwaitArmed(&shim_, canceller_, op.epoch, milliseconds(20), deadline));
   MAINSTAY_RETURN_IF_ERROR(dir_.ForgetUnopened());
+  MAINSTAY_RETURN_IF_ERROR(upgrader_.GiveUp(deadline));
   slots_.Open(deadline).IgnoreError();  // logged, and retried by SettleAsPrimary
   const absl::Status promoted = TriggerPromotion(&deadline);
   board_.SetActivity("");

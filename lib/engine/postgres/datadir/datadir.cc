@@ -117,6 +117,9 @@ bool WaitsForArchive(const std::string& status, int64_t unix_ms) {
 
 std::string DataDir::In(absl::string_view file) const { return absl::StrCat(path_, "/", file); }
 bool DataDir::Bootstrapping() const { return Exists(path_ + kBootstrapMarkerFile); }
+bool DataDir::DisabledByUpgrade() const {
+  return Exists(In("global/pg_control.old")) && !Complete() && Exists(Upgraded());
+}
 bool DataDir::Unopened() const { return Exists(path_ + kUnopenedFile) && !Empty(); }
 absl::Status DataDir::ForgetUnopened() const { return Remove(path_ + kUnopenedFile); }
 absl::Status DataDir::MarkUnopened(const std::string& dir) { return Touch(dir + kUnopenedFile); }
@@ -127,7 +130,7 @@ bool DataDir::HasFiles() const {
 }
 bool DataDir::Empty() const {
   if (Bootstrapping() || Has(Marker::kReinit)) return true;
-  return !Complete() && (!Nonce().empty() || Has(Marker::kRewinding) || !HasFiles());
+  return !Complete() && !DisabledByUpgrade() && (!Nonce().empty() || Has(Marker::kRewinding) || !HasFiles());
 }
 
 absl::Status DataDir::CheckData() const {

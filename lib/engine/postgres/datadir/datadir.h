@@ -43,6 +43,9 @@ class DataDir {
   const std::string& path() const { return path_; }
   std::string New() const { return path_ + ".new"; }
   std::string Earlier() const { return path_ + ".earlier"; }
+  std::string Rehearsal() const { return path_ + ".rehearsal"; }  // these three: upgrade_files.h
+  std::string Upgraded() const { return path_ + ".upgrade"; }
+  std::string Former() const { return path_ + ".former"; }
   std::string Removed() const { return path_ + ".removed"; }
   std::string MemoryPath() const { return path_ + ".mainstay.json"; }
   std::string LockPath() const { return path_ + ".mainstay.lock"; }
@@ -59,6 +62,7 @@ class DataDir {
   // Mainstay would replay all WAL, past the target.
   absl::Status CheckRecovered() const;
   bool Bootstrapping() const;
+  bool DisabledByUpgrade() const;  // our pg_upgrade has renamed pg_control; the data are whole
   // Holds a cluster that this member bootstrapped and that was never opened for writes. The mark goes,
   // durably, before the first opening and before anything is streamed into these data.
   bool Unopened() const;

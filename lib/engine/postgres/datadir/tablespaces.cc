@@ -25,18 +25,6 @@ constexpr int kMaxDepth = 16;  // a tablespace has 3
 
 using Dir = std::unique_ptr<DIR, int (*)(DIR*)>;
 
-absl::StatusOr<std::vector<std::string>> Names(const std::string& path) {
-  const Dir d(opendir(path.c_str()), &closedir);
-  if (d == nullptr) return ErrnoStatus(errno, "listing", path);
-  std::vector<std::string> out;
-  while (const dirent* entry = readdir(d.get())) {
-    const absl::string_view name = entry->d_name;
-    if (name != "." && name != "..") out.emplace_back(name);
-  }
-  std::sort(out.begin(), out.end());
-  return out;
-}
-
 bool IsLinked(const std::vector<Tablespace>& present, const std::string& folder) {
   return std::any_of(present.begin(), present.end(), [&](const Tablespace& t) { return t.folder == folder; });
 }
@@ -66,18 +54,30 @@ absl::Status RemoveTree(int parent, const std::string& name, const std::string& 
   return absl::OkStatus();
 }
 
-absl::Status RemovePath(const std::string& path, MonoTime deadline) {
-  return RemoveTree(AT_FDCWD, path, path, deadline, 0);
-}
-
 absl::string_view Last(absl::string_view path) { return path.substr(path.rfind('/') + 1); }
 
 }  // namespace
 
+absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& path) {
+  const Dir d(opendir(path.c_str()), &closedir);
+  if (d == nullptr) return ErrnoStatus(errno, "listing", path);
+  std::vector<std::string> out;
+  while (const dirent* entry = readdir(d.get())) {
+    const absl::string_view name = entry->d_name;
+    if (name != "." && name != "..") out.emplace_back(name);
+  }
+  std::sort(out.begin(), out.end());
+  return out;
+}
+
+absl::Status RemovePath(const std::string& path, MonoTime deadline) {
+  return RemoveTree(AT_FDCWD, path, path, deadline, 0);
+}
+
 absl::StatusOr<std::vector<Tablespace>> LinkedTablespaces(const std::string& data_dir) {
   std::vector<Tablespace> out;
   const std::string links = data_dir + "/pg_tblspc";
-  const auto names = Names(links);
+  const auto names = NamesIn(links);
   if (absl::IsNotFound(names.status())) return out;
   if (!names.ok()) return names.status();
   for (const std::string& name : *names) {
@@ -103,7 +103,7 @@ std::string CommonFolder(absl::string_view folder) {
 
 bool CanBeRewound(const std::vector<Tablespace>& present) {
   return std::none_of(present.begin(), present.end(), [](const Tablespace& t) {
-    const std::vector<std::string> names = Names(t.folder).value_or(std::vector<std::string>());
+    const std::vector<std::string> names = NamesIn(t.folder).value_or(std::vector<std::string>());
     return std::any_of(names.begin(), names.end(),
                        [](const std::string& name) { return absl::StartsWith(name, kOwnPrefix); });
   });
@@ -115,7 +115,7 @@ CopyFolders::CopyFolders(const std::string& member, const std::string& system_id
 absl::StatusOr<std::string> CopyFolders::Choose(const std::string& at_leader,
                                                 const std::vector<Tablespace>& present) const {
   const std::string common = CommonFolder(at_leader);
-  const auto names = Names(common);
+  const auto names = NamesIn(common);
   if (absl::IsNotFound(names.status())) {
     // The folder does not exist yet, or only the database's container can see it.
     if (!IsLinked(present, common)) return common;
@@ -142,7 +142,7 @@ absl::StatusOr<std::string> CopyFolders::Choose(const std::string& at_leader,
 absl::Status CopyFolders::RemoveLeftovers(const std::string& at_leader,
                                           const std::vector<Tablespace>& present, MonoTime deadline) const {
   const std::string common = CommonFolder(at_leader);
-  for (const std::string& name : Names(common).value_or(std::vector<std::string>())) {
+  for (const std::string& name : NamesIn(common).value_or(std::vector<std::string>())) {
     const std::string folder = absl::StrCat(common, "/", name);
     if (absl::StartsWith(name, prefix_) && !IsLinked(present, folder))
       MAINSTAY_RETURN_IF_ERROR(RemovePath(folder, deadline));
@@ -155,7 +155,7 @@ absl::Status RemoveCopy(const std::string& folder, int major, const std::vector<
   if (IsLinked(present, folder)) return absl::OkStatus();
   if (CommonFolder(folder) != folder) return RemovePath(folder, deadline);
   const std::string version = absl::StrCat("PG_", major, "_");
-  for (const std::string& name : Names(folder).value_or(std::vector<std::string>())) {
+  for (const std::string& name : NamesIn(folder).value_or(std::vector<std::string>())) {
     if (absl::StartsWith(name, version))
       MAINSTAY_RETURN_IF_ERROR(RemovePath(absl::StrCat(folder, "/", name), deadline));
   }

@@ -23,6 +23,10 @@
 
 namespace mainstay::engine::postgres {
 
+absl::StatusOr<std::vector<std::string>> NamesIn(const std::string& path);  // sorted
+// Removes a file or a tree, and follows no link. DeadlineExceeded: not finished, call again.
+absl::Status RemovePath(const std::string& path, MonoTime deadline);
+
 struct Tablespace {
   uint32_t oid = 0;
   std::string folder;  // absolute

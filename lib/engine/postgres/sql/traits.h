@@ -39,6 +39,11 @@ constexpr bool HasTransactionTimeout(int major) { return major >= 17; }
 constexpr bool HasLoginTriggers(int major) { return major >= 17; }
 // allow_alter_system (17).
 constexpr bool CanRefuseAlterSystem(int major) { return major >= 17; }
+// pg_upgrade keeps the state of the subscriptions of such a server (17).
+constexpr bool UpgradeKeepsSubscriptions(int major) { return major >= 17; }
+// pg_upgrade to such a server keeps most statistics; its initdb needs --no-data-checksums to do without (18).
+constexpr bool UpgradeKeepsStatistics(int major) { return major >= 18; }
+constexpr bool HasChecksumsByDefault(int major) { return major >= 18; }
 // Logical slots work with wal_level = replica: effective_wal_level rises by itself (19).
 constexpr bool RaisesWalLevelForSlots(int major) { return major >= 19; }
 

@@ -1,0 +1,43 @@
+// The parts of a major upgrade that take minutes beside a running server, each on a thread of its own while it runs:
+// the rehearsal before, and ANALYZE afterwards.
+//
+// Thread rules: any thread; nothing blocks.
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADE_BACKGROUND_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADE_BACKGROUND_H_
+
+#include <memory>
+#include <optional>
+
+#include "absl/status/status.h"
+#include "lib/base/thread.h"
+#include "lib/engine/engine.h"
+#include "lib/engine/postgres/conf/options.h"
+#include "lib/engine/postgres/upgrade_survey.h"
+
+namespace mainstay::engine::postgres {
+
+class UpgradeBackground {
+ public:
+  explicit UpgradeBackground(const Options& options);
+  ~UpgradeBackground();
+  UpgradeBackground(const UpgradeBackground&) = delete;
+  UpgradeBackground& operator=(const UpgradeBackground&) = delete;
+
+  void Rehearse();  // unless it is under way
+  Rehearsal LastRehearsal() const;
+  std::optional<UpgradeSurvey> Passed() const;  // of the last rehearsal, if that passed
+
+  // Analyzes every database of the primary and then removes kAnalyzeFile, unless it is under way or failed a moment ago.
+  // Returns how the last attempt ended.
+  absl::Status Analyze(int major);
+
+ private:
+  struct Shared;
+  const Options& options_;
+  std::shared_ptr<Shared> shared_;
+  BoundedThread rehearsing_, analyzing_;  // guarded by the mutex in shared_
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADE_BACKGROUND_H_

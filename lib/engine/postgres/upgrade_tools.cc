@@ -1,0 +1,155 @@
+#include "lib/engine/postgres/upgrade_tools.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "lib/base/strings.h"
+#include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+#include "lib/engine/postgres/datadir/upgrade_files.h"
+#include "lib/engine/postgres/sql/risks.h"
+#include "lib/engine/postgres/sql/traits.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+constexpr size_t kMaxEvidence = 1500;
+constexpr off_t kLogTail = 16 << 10;
+constexpr int kUpgradeJobs = 2;  // databases at a time
+
+std::string OneLine(absl::string_view text) {
+  return absl::StrJoin(absl::StrSplit(text, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty()), " ");
+}
+
+std::string TailOf(const std::string& path) {
+  const UniqueFd fd(open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  if (!fd.valid()) return "";
+  const off_t size = lseek(fd.get(), 0, SEEK_END);
+  if (size < 0 || lseek(fd.get(), std::max<off_t>(0, size - kLogTail), SEEK_SET) < 0) return "";
+  return ReadHead(fd.get(), path, kLogTail).value_or("");
+}
+
+// pg_upgrade only names the files that tell the cause, and those are about to be removed.
+void GatherEvidence(const std::string& dir, int depth, std::vector<std::string>* out) {
+  for (const std::string& name : NamesIn(dir).value_or(std::vector<std::string>())) {
+    const std::string path = absl::StrCat(dir, "/", name);
+    if (absl::EndsWith(name, ".txt")) {
+      out->push_back(OneLine(TailOf(path)));
+    } else if (absl::EndsWith(name, ".log") && name != "pg_upgrade_server_start.log") {
+      const std::string log = TailOf(path);
+      for (const absl::string_view line : absl::StrSplit(log, '\n')) {
+        for (const absl::string_view mark : {"FATAL:  ", "ERROR:  ", "LOG:  unrecognized", "LOG:  invalid"}) {
+          const size_t at = line.find(mark);
+          // To learn whether the former server runs, pg_upgrade tries to start it.
+          if (at == absl::string_view::npos || absl::StrContains(line, "\"postmaster.pid\"")) continue;
+          const std::string error(line.substr(line.find(":  ", at) + 3));
+          if (std::find(out->begin(), out->end(), error) == out->end()) out->push_back(error);
+        }
+      }
+    } else if (depth > 0 || name == "pg_upgrade_output.d") {
+      if (depth < 3 && name != "dump") GatherEvidence(path, depth + 1, out);
+    }
+  }
+}
+
+// The paragraph that follows the step which failed, up to where it points to a file.
+std::string WhatPgUpgradeSays(absl::string_view out) {
+  const size_t last_ok = out.rfind("  ok\n");
+  if (last_ok != absl::string_view::npos) out.remove_prefix(last_ok + 5);
+  std::string text = OneLine(out);
+  for (const char* pointer : {" A list of", " Consult the last", " Failure, exiting"})
+    text.resize(std::min(text.size(), text.find(pointer)));
+  return text;
+}
+
+// psql says "You are now connected to database "app" as user ..." before each database's schema.
+std::string RestoreFailure(absl::string_view err, const std::string& dir) {
+  const std::string log = TailOf(dir + "/restore.log");
+  constexpr absl::string_view kConnected = "connected to ";
+  const size_t at = log.rfind(kConnected.data());
+  const std::string database =
+      at == std::string::npos
+          ? ""
+          : log.substr(at + kConnected.size(), log.find(" as user", at) - at - kConnected.size());
+  return absl::StrCat("The new version rejects the schema", database.empty() ? "" : " of ", database, ": ",
+                      Cut(OneLine(err), kMaxEvidence),
+                      " Change or drop that object, or install what it needs.");
+}
+
+absl::Status Interruption(const absl::StatusOr<shim::ToolResult>& result) {
+  if (shim::RefusalCode(result.status()) == shim::wire::Code::kBusy)
+    return absl::AbortedError("the shim is busy with another program, such as a dump");
+  if (!result.ok()) return result.status();
+  if (result->end == shim::ToolEnd::kExited) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat("it was interrupted: ", result->Describe()));
+}
+
+}  // namespace
+
+absl::Status InitForUpgrade(shim::Client* shim, const Options& options, const UpgradeSurvey& survey,
+                            int major, const std::string& dir, const std::string& more_settings,
+                            MonoTime deadline) {
+  shim::ToolRequest request;
+  request.tool = shim::Tool::kInitScratch;
+  // Only the database's user can reach its socket, and pg_hba.conf is replaced before it has a port.
+  request.args = {"-D", dir, "-N", "-U", options.superuser, "--auth-local=trust", "--auth-host=reject"};
+  request.args.insert(request.args.end(), survey.initdb.begin(), survey.initdb.end());
+  if (survey.checksums != HasChecksumsByDefault(major))
+    request.args.emplace_back(survey.checksums ? "--data-checksums" : "--no-data-checksums");
+  const absl::StatusOr<shim::ToolResult> result = shim->RunTool(request, nullptr, deadline);
+  MAINSTAY_RETURN_IF_ERROR(Interruption(result));
+  if (!result->ok())
+    return absl::FailedPreconditionError(absl::StrCat(
+        "The new version cannot create a cluster like this one: ", Cut(OneLine(result->err), 400)));
+  return CarryOwnFiles(options.data_dir, dir, SettingsForUpgrade(major) + more_settings);
+}
+
+int ScratchPort(const Options& options) { return std::max(1, options.port ^ 0x8000); }
+
+shim::ToolRequest UpgradeRequest(shim::Tool tool, const Options& options, const std::string& dir) {
+  shim::ToolRequest request;
+  request.tool = tool;
+  request.args = {"-D", dir,
+                  "-U", options.superuser,
+                  "-p", std::to_string(options.port),
+                  "-P", std::to_string(ScratchPort(options)),
+                  "-j", std::to_string(kUpgradeJobs)};
+  request.passfile = options.password_file;
+  return request;
+}
+
+absl::Status UpgradeFailure(const absl::StatusOr<shim::ToolResult>& result, const std::string& dir) {
+  MAINSTAY_RETURN_IF_ERROR(Interruption(result));
+  if (result->ok()) return absl::OkStatus();
+  if (Exists(dir + "/restore.log"))
+    return absl::FailedPreconditionError(Readable(RestoreFailure(result->err, dir)));
+  std::vector<std::string> evidence;
+  GatherEvidence(dir, 0, &evidence);
+  const std::string found = Cut(absl::StrJoin(evidence, "; "), kMaxEvidence);
+  const bool setting =
+      absl::StrContains(found, "configuration file") || absl::StrContains(found, "could not access file");
+  if (setting && !absl::StrContains(found, "In database")) {
+    return absl::FailedPreconditionError(Readable(absl::StrCat(
+        "The new version does not start with these settings: ", found,
+        ". Correct them in postgresql.parameters or in the file that is named, or install the library.")));
+  }
+  const bool checked = absl::StrContains(result->out, "\nchecked\n");
+  return absl::FailedPreconditionError(
+      Readable(absl::StrCat(checked ? "The schema cannot be copied: "
+                                    : absl::StrCat("pg_upgrade: ", WhatPgUpgradeSays(result->out), " "),
+                            Cut(OneLine(absl::StrCat(result->err, " ", found)), kMaxEvidence),
+                            found.empty() && result->err.empty() ? result->Describe() : "")));
+}
+
+}  // namespace mainstay::engine::postgres

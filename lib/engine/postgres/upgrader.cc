@@ -1,0 +1,164 @@
+#include "lib/engine/postgres/upgrader.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
+#include "lib/engine/postgres/datadir/tablespaces.h"
+#include "lib/engine/postgres/datadir/upgrade_files.h"
+#include "lib/engine/postgres/datadir/wal_volume.h"
+#include "lib/engine/postgres/upgrade_tools.h"
+
+namespace mainstay::engine::postgres {
+
+Upgrader::Upgrader(const Instance& instance, ControlSession& control, ConfStore& conf, WalPosition& wal,
+                   PrimaryClient& leader, Postmaster& postmaster, Follower& follower)
+    : options_(instance.options),
+      dir_(instance.dir),
+      canceller_(instance.canceller),
+      shim_(instance.shim),
+      board_(instance.board),
+      binaries_(instance.binaries),
+      control_(control),
+      conf_(conf),
+      wal_(wal),
+      leader_(leader),
+      postmaster_(postmaster),
+      follower_(follower),
+      background_(instance.options) {}
+
+absl::Status Upgrader::GiveUp(MonoTime deadline) {
+  if (!Exists(dir_.Upgraded())) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  if (state.tool_id != 0 && !state.running()) return absl::UnavailableError("pg_upgrade has not ended yet");
+  MAINSTAY_RETURN_IF_ERROR(Remove(dir_.Upgraded() + kUpgradedFile));
+  MAINSTAY_RETURN_IF_ERROR(Remove(dir_.path() + kLinkedFile));
+  MAINSTAY_RETURN_IF_ERROR(EnableAgain(dir_));
+  return RetireFormer(dir_);  // after a swap that was interrupted
+}
+
+absl::Status Upgrader::Begin(int major, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(GiveUp(deadline));
+  MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Upgraded(), deadline));
+  MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Former(), deadline));
+  return CheckTablespacesFree(dir_, major);
+}
+
+absl::Status Upgrader::RunPgUpgrade(int major, MonoTime deadline) {
+  const std::optional<UpgradeSurvey> survey = background_.Passed();
+  if (!survey) return absl::FailedPreconditionError("the upgrade has not passed a rehearsal");
+  for (const SlotFile& slot : SlotsOnDisk(dir_.path())) {
+    if (slot.logical)
+      return absl::FailedPreconditionError(
+          absl::StrCat("the logical slot ", slot.name, " would be lost: drop it"));
+  }
+  MAINSTAY_RETURN_IF_ERROR(Begin(major, deadline));
+  MAINSTAY_RETURN_IF_ERROR(InitForUpgrade(&shim_, options_, *survey, major, dir_.Upgraded(), "", deadline));
+  // PostgreSQL 17.0 to 17.5 do not start for pg_upgrade under a limit. The next start writes this file anew.
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadFile(dir_.In(kConfName), kMaxConfBytes));
+  MAINSTAY_RETURN_IF_ERROR(
+      AtomicWriteFile(dir_.In(kConfName), conf + "max_slot_wal_keep_size = -1\n", {.mode = 0600}));
+  return UpgradeFailure(
+      shim_.RunTool(UpgradeRequest(shim::Tool::kUpgrade, options_, dir_.Upgraded()), nullptr, deadline),
+      dir_.Upgraded());
+}
+
+// Makes <data>.upgrade this member's, as for a clone.
+absl::Status Upgrader::Finish(MonoTime deadline) {
+  const std::string dir = dir_.Upgraded();
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string wal, options_.wal_dir.empty()
+                                                       ? WalFolderForCopy(dir_.path(), deadline)
+                                                       : NewWalFolder(options_));
+  if (!wal.empty()) MAINSTAY_RETURN_IF_ERROR(MoveWal(dir, wal));
+  MAINSTAY_RETURN_IF_ERROR(CarryOwnFiles(dir_.path(), dir, ""));
+  MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir).status());
+  MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
+  MAINSTAY_RETURN_IF_ERROR(Touch(dir + kAnalyzeFile));
+  MAINSTAY_RETURN_IF_ERROR(Touch(dir + kUpgradedFile));
+  return SyncDir(DirName(dir));
+}
+
+absl::StatusOr<std::string> Upgrader::Upgrade(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  // Before pg_upgrade, whose start of the former server moves the checkpoint.
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData former, binaries_.ReadControlData(deadline));
+  if (!former.clean_primary()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "only a primary that was stopped cleanly can be upgraded; these data are '", former.state, "'"));
+  }
+  board_.SetActivity(absl::StrCat("upgrading to PostgreSQL ", state.next_major));
+  const auto make = [&]() -> absl::StatusOr<std::string> {
+    const std::string dir = dir_.Upgraded();
+    MAINSTAY_RETURN_IF_ERROR(RunPgUpgrade(state.next_major, deadline));
+    MAINSTAY_RETURN_IF_ERROR(EnableAgain(dir_));
+    for (const char* advice : {"/delete_old_cluster.sh", "/update_extensions.sql"})
+      MAINSTAY_RETURN_IF_ERROR(Remove(dir + advice));
+    MAINSTAY_ASSIGN_OR_RETURN(std::string id, DataDir(dir, options_.member).SystemId());
+    MAINSTAY_RETURN_IF_ERROR(
+        WriteKit({former.system_id, id, former.checkpoint, former.CleanEnd()}, dir_.path(), dir));
+    MAINSTAY_RETURN_IF_ERROR(Finish(deadline));
+    return id;
+  };
+  absl::StatusOr<std::string> id = make();
+  board_.SetActivity("");
+  if (id.ok() || absl::IsCancelled(id.status())) return id;
+  // On a full volume the former version could not open again.
+  absl::Status undone = GiveUp(deadline);
+  if (undone.ok()) undone = RemoveOtherMajor(dir_, dir_.Upgraded(), deadline);
+  if (!undone.ok())
+    Log(LogLevel::kWarn, "postgres", "the files of the failed upgrade are still there", {{"error", undone}});
+  return id;
+}
+
+absl::Status Upgrader::Swap(MonoTime deadline) {
+  if (UpgradedId(dir_).empty())
+    return absl::FailedPreconditionError(absl::StrCat("there are no upgraded data in ", dir_.Upgraded()));
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
+  MAINSTAY_RETURN_IF_ERROR(Touch(dir_.path() + kLinkedFile));
+  MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir_.Upgraded(), deadline).status());
+  conf_.ForgetRole();
+  wal_.Remember(0, 0);
+  next_upkeep_ = MonoTime();
+  MAINSTAY_RETURN_IF_ERROR(RetireFormer(dir_));
+  return Remove(dir_.path() + kUpgradedFile);
+}
+
+void Upgrader::Report(const shim::State& state, election::DbReport* report) {
+  if (!state.running() && state.tool_id == 0) {  // the agent or the node may have died during pg_upgrade
+    board_.Track("The data cannot be enabled again after an interrupted upgrade", EnableAgain(dir_));
+  }
+  if (state.previous_major == 0) return;
+  report->programs = {state.previous_major, state.next_major};
+  report->major = dir_.Major().value_or(0);
+  report->upgraded_id = UpgradedId(dir_);
+}
+
+absl::Status Upgrader::RemoveLeftovers(const election::DbReport& report, MonoTime deadline) {
+  if (!background_.LastRehearsal().running) MAINSTAY_RETURN_IF_ERROR(RemovePath(dir_.Rehearsal(), deadline));
+  if (report.programs.previous != 0) MAINSTAY_RETURN_IF_ERROR(RetireFormer(dir_));
+  // Complete ones wait for the election.
+  if (UpgradedId(dir_).empty()) MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Upgraded(), deadline));
+  MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Former(), deadline));
+  if (report.programs.previous != 0) return absl::OkStatus();
+  if (!report.writable) MAINSTAY_RETURN_IF_ERROR(Remove(dir_.path() + kAnalyzeFile));
+  return Remove(dir_.In(kKitName));
+}
+
+void Upgrader::Upkeep(const election::DbReport& report, MonoTime deadline) {
+  const MonoTime now = BootClock().Now();
+  if (now < next_upkeep_) return;
+  const absl::Status removed =
+      RemoveLeftovers(report, std::min(deadline, now + std::chrono::milliseconds(200)));
+  if (!absl::IsDeadlineExceeded(removed)) {
+    next_upkeep_ = now + std::chrono::seconds(10);
+    board_.Track("The files of an upgrade cannot be removed and take up room", removed);
+  }
+  const bool analyze = report.writable && Exists(dir_.path() + kAnalyzeFile);
+  board_.Track("The upgraded databases cannot be analyzed, so queries may be slow",
+               analyze ? background_.Analyze(binaries_.ConfMajor()) : absl::OkStatus());
+}
+
+}  // namespace mainstay::engine::postgres

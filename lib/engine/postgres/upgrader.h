@@ -1,0 +1,74 @@
+// A major upgrade of this member's data. The primary runs `pg_upgrade --link`; a standby links its own files by the
+// primary's kit (datadir/upgrade_kit.h). Both fill <data>.upgrade first, and leave the present data usable until the
+// swap. The election decides when that is (lib/election/rows_upgrade.cc).
+//
+// Thread rules: the engine's worker thread, except background().
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "lib/base/time.h"
+#include "lib/election/action.h"
+#include "lib/engine/postgres/datadir/upgrade_kit.h"
+#include "lib/engine/postgres/follower.h"
+#include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/upgrade_background.h"
+
+namespace mainstay::engine::postgres {
+
+class Upgrader {
+ public:
+  Upgrader(const Instance& instance, ControlSession& control, ConfStore& conf, WalPosition& wal,
+           PrimaryClient& leader, Postmaster& postmaster, Follower& follower);
+
+  // As in Engine.
+  absl::StatusOr<std::string> Upgrade(MonoTime deadline);
+  absl::Status Swap(MonoTime deadline);
+  absl::Status Follow(const election::EngineRequest& op, MonoTime deadline);
+  UpgradeBackground& background() { return background_; }
+
+  // Call before the present data open or follow: upgraded ones would go stale.
+  absl::Status GiveUp(MonoTime deadline);
+  // With each probe, before the data are identified.
+  void Report(const shim::State& state, election::DbReport* report);
+  // With each probe that the server answers: removes what is left over, and has the primary analyzed.
+  void Upkeep(const election::DbReport& report, MonoTime deadline);
+
+ private:
+  // upgrader.cc
+  absl::Status Begin(int major, MonoTime deadline);
+  absl::Status RunPgUpgrade(int major, MonoTime deadline);
+  absl::Status Finish(MonoTime deadline);
+  absl::Status RemoveLeftovers(const election::DbReport& report, MonoTime deadline);
+
+  // upgrader_standby.cc
+  absl::StatusOr<PrimaryInfo> AwaitPrimary(const Target& target, std::unique_ptr<Connection>* session,
+                                           MonoTime deadline);
+  absl::Status LinkOwnFiles(Connection* session, const Target& target, MonoTime deadline);
+  absl::Status FetchKit(Connection* session, MonoTime deadline);
+  absl::Status StopAt(const KitHeader& kit, MonoTime deadline);
+
+  const Options& options_;
+  const DataDir& dir_;
+  const Canceller& canceller_;
+  shim::Client& shim_;
+  StatusBoard& board_;
+  Binaries& binaries_;
+  ControlSession& control_;
+  ConfStore& conf_;
+  WalPosition& wal_;
+  PrimaryClient& leader_;
+  Postmaster& postmaster_;
+  Follower& follower_;
+
+  UpgradeBackground background_;
+  MonoTime next_upkeep_;
+};
+
+}  // namespace mainstay::engine::postgres
+
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_

@@ -1,0 +1,140 @@
+// A standby whose data are from before a major upgrade links its own files by the primary's kit. If they do not fit
+// exactly, or the upgrade was undone, it clones.
+#include <errno.h>
+#include <fcntl.h>
+
+#include <algorithm>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
+#include "lib/base/log.h"
+#include "lib/base/result.h"
+#include "lib/engine/postgres/datadir/upgrade_files.h"
+#include "lib/engine/postgres/upgrader.h"
+#include "lib/engine/postgres/wal/lsn.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr size_t kKitFetchBytes = 512 << 10;
+
+// "" at the kit's end, or if there is none.
+absl::StatusOr<std::string> ReadKitAt(Connection* session, uint64_t offset, size_t bytes, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows,
+      session->Query(
+          "SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file($1, $2::int8, $3::int8, true), 'hex')",
+          {kKitName, std::to_string(offset), std::to_string(bytes)},
+          std::min(deadline, BootClock().Now() + seconds(30))));
+  return absl::HexStringToBytes(rows.view(0, 0));
+}
+
+// Such a failure says nothing about these data.
+bool MayPass(const absl::Status& status) {
+  return absl::IsCancelled(status) || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         absl::IsAborted(status) || absl::IsResourceExhausted(status);
+}
+
+}  // namespace
+
+// The record names the upgraded data a moment before they open, and strict commits wait for this member.
+absl::StatusOr<PrimaryInfo> Upgrader::AwaitPrimary(const Target& target, std::unique_ptr<Connection>* session,
+                                                   MonoTime deadline) {
+  const MonoTime until = std::min(deadline, BootClock().Now() + seconds(5));
+  for (;;) {
+    absl::StatusOr<std::unique_ptr<Connection>> connected = leader_.Connect(target.member, deadline);
+    if (connected.ok()) {
+      *session = *std::move(connected);
+      return leader_.Ask(session->get(), target, deadline);
+    }
+    if (!canceller_.Sleep(milliseconds(100), until).ok()) return connected.status();
+  }
+}
+
+absl::Status Upgrader::FetchKit(Connection* session, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir_.Upgraded(), 0700));
+  const std::string path = absl::StrCat(dir_.Upgraded(), "/", kKitName);
+  const UniqueFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!file.valid()) return ErrnoStatus(errno, "creating", path);
+  for (uint64_t offset = 0;; offset += kKitFetchBytes) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string piece, ReadKitAt(session, offset, kKitFetchBytes, deadline));
+    MAINSTAY_RETURN_IF_ERROR(WriteFd(file.get(), piece, path));
+    if (piece.size() < kKitFetchBytes) return absl::OkStatus();
+  }
+}
+
+absl::Status Upgrader::StopAt(const KitHeader& kit, MonoTime deadline) {
+  const auto stopped_there = [&]() -> absl::Status {
+    MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
+    if (control.state == "shut down in recovery" && control.checkpoint == kit.checkpoint)
+      return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat("they are ", control.state, " at the checkpoint ", FormatLsn(control.checkpoint),
+                     ", and the upgrade began at ", FormatLsn(kit.checkpoint)));
+  };
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  if (!state.running() && stopped_there().ok()) return absl::OkStatus();
+  const MonoTime until = std::min(deadline, BootClock().Now() + std::chrono::minutes(5));
+  MAINSTAY_RETURN_IF_ERROR(state.running() ? postmaster_.AwaitStandby(state.starts, until)
+                                           : postmaster_.StartDetached(until));
+  // A client's query, or a pause, could hold up the replay.
+  MAINSTAY_RETURN_IF_ERROR(control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, until).status());
+  for (;;) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfStandby(until));
+    if (at.offset < kit.end || at.offset - at.to_replay >= kit.end) break;
+    MAINSTAY_RETURN_IF_ERROR(control_.EndClients(until));
+    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(50), until));
+  }
+  MAINSTAY_RETURN_IF_ERROR(control_.Sql("CHECKPOINT", {}, until).status());  // the stop has little time
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(until));
+  return stopped_there();
+}
+
+absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const int major, dir_.Major());
+  if (major > session->server_version() / 10000)
+    return absl::FailedPreconditionError("the upgrade was undone");
+  if (major != state.previous_major)
+    return absl::FailedPreconditionError(absl::StrCat("the programs of PostgreSQL ", major, " are gone"));
+  if (dir_.Has(Marker::kRewinding)) return absl::FailedPreconditionError("they are half rewound");
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string head, ReadKitAt(session, 0, 256, deadline));
+  if (head.empty()) return absl::FailedPreconditionError("the primary no longer has the kit of the upgrade");
+  MAINSTAY_ASSIGN_OR_RETURN(const KitHeader kit, ParseKitHeader(head));
+  if (kit.former_id != dir_.SystemId().value_or("") || kit.system_id != target.cluster_id)
+    return absl::FailedPreconditionError("the primary's kit is of another upgrade");
+  board_.SetActivity(absl::StrCat("upgrading to PostgreSQL ", state.next_major));
+  MAINSTAY_RETURN_IF_ERROR(Begin(state.next_major, deadline));
+  MAINSTAY_RETURN_IF_ERROR(FetchKit(session, deadline));
+  MAINSTAY_RETURN_IF_ERROR(StopAt(kit, deadline));
+  MAINSTAY_RETURN_IF_ERROR(ApplyKit(dir_.path(), dir_.Upgraded()));
+  MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.Upgraded()));
+  MAINSTAY_RETURN_IF_ERROR(Finish(deadline));
+  return Swap(deadline);
+}
+
+absl::Status Upgrader::Follow(const election::EngineRequest& op, MonoTime deadline) {
+  const Target target{op.leader, op.epoch, op.memory.cluster_id};
+  if (dir_.Empty() || dir_.SystemId().value_or("") == target.cluster_id)  // the last probe is out of date
+    return follower_.Follow(op.leader, op.epoch, target.cluster_id, deadline);
+  std::unique_ptr<Connection> session;
+  MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, AwaitPrimary(target, &session, deadline));
+  const absl::Status linked = LinkOwnFiles(session.get(), target, deadline);
+  board_.SetActivity("");
+  if (linked.ok()) {
+    Log(LogLevel::kInfo, "postgres", "upgraded without a copy", {{"leader", target.member.name}});
+    return follower_.Follow(op.leader, op.epoch, target.cluster_id, deadline);
+  }
+  if (MayPass(linked) || dir_.SystemId().value_or("") == target.cluster_id) return linked;
+  MAINSTAY_RETURN_IF_ERROR(GiveUp(deadline));
+  MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Upgraded(), deadline));
+  return follower_.CloneInstead(session.get(), target, facts,
+                                absl::StrCat("its data have another major version: ", linked.message()),
+                                deadline);
+}
+
+}  // namespace mainstay::engine::postgres

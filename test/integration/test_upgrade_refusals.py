@@ -1,0 +1,104 @@
+#!/usr/bin/python3
+"""What would break a major upgrade is refused beforehand, with the remedy, and the old version serves on."""
+import os
+import subprocess
+
+from base import main
+from harness import APP
+from upgrade_cluster import UpgradeCase, UpgradeCluster
+
+
+class Refusals(UpgradeCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.c = UpgradeCluster(2, old="14", overrides={"postgresql/parameters/wal_level": "logical"})
+        cls.addClassCleanup(cls.c.close)
+        cls.c.begin()
+
+    def sql(self, statement, undo=None):
+        self.c.primary().superuser(statement, APP)
+        if undo:
+            self.addCleanup(self.sql, undo)
+        self.c.standbys_have(self.c.primary())
+
+    def assert_both_refuse(self, because):
+        primary = self.c.primary()
+        postmaster = primary.postmaster_pid()
+        self.assert_refused(self.c, "--check", because=because)
+        self.assert_refused(self.c, because=because)
+        self.assertEqual(primary.postmaster_pid(), postmaster)
+        self.assertEqual([(m.major(), m.leftovers()) for m in self.c.members], [("14", [])] * 2)
+
+    def test_a_view_that_pg_upgrades_own_check_lets_pass(self):
+        self.sql("CREATE VIEW written AS SELECT buffers_backend FROM pg_stat_bgwriter", "DROP VIEW written")
+        self.assert_both_refuse('rejects the schema of database "app".*buffers_backend does not exist.*CREATE VIEW "public"."written"')
+
+    def test_an_extension_that_the_new_version_lacks(self):
+        self.sql("CREATE EXTENSION adminpack", "DROP EXTENSION adminpack")
+        self.assert_both_refuse("libraries that are missing.*adminpack.*In database: app")
+
+    def test_a_type_that_cannot_be_upgraded(self):
+        self.sql("CREATE TABLE jobs (run regproc)", "DROP TABLE jobs")
+        self.assert_both_refuse(r"reg\* data types.*public.jobs.run")
+
+    def test_a_parameter_that_was_removed(self):
+        def configure(value):
+            self.c.overrides["postgresql/parameters/vacuum_defer_cleanup_age"] = value
+            for m in self.c.members:
+                m.write_config()
+                m.ctl("reload", m.name)
+        configure("10")
+        self.addCleanup(configure, None)
+        self.assert_both_refuse('unrecognized configuration parameter "vacuum_defer_cleanup_age".*postgresql.parameters')
+
+    def test_a_collation_of_another_version(self):
+        self.sql("CREATE COLLATION german (provider = icu, locale = 'de'); CREATE TABLE words (word text COLLATE german PRIMARY KEY);"
+                 "UPDATE pg_collation SET collversion = '1.2' WHERE collname = 'german'", "DROP COLLATION german CASCADE")
+        self.assert_both_refuse("spoilt in app: the version of the collation german changes from 1.2 to .*same operating system")
+
+    def test_a_logical_slot(self):
+        self.sql("SELECT pg_create_logical_replication_slot('consumer', 'test_decoding')", "SELECT pg_drop_replication_slot('consumer')")
+        self.assert_refused(self.c, because="slots consumer would be lost")
+
+    def test_a_member_that_is_down_or_lacks_the_new_programs(self):
+        c = self.c
+        standby = next(m for m in c.members if m is not c.primary())
+        standby.stop()
+        self.addCleanup(c.roll)
+        self.assert_refused(c, because=f"{standby.name} does not (answer|stream)")
+        c.bin_dir, c.previous_bin_dir = c.old_bin, None
+        standby.start()
+        c.wait_ready()
+        self.assert_refused(c, because=f"{standby.name} lacks the programs of both versions")
+
+
+class Alone(UpgradeCase):
+    def test_new_programs_alone_never_upgrade(self):
+        c = self.cluster(1, overrides={"upgrade/start": "auto"}).begin(with_new_programs=False)
+        (m,) = c.members
+        m.stop()
+        c.bin_dir = c.new_bin
+        m.start()
+        c.wait("the agent names both versions", lambda: m.logged("are from PostgreSQL 15, the binaries from 18"), 60)
+        m.stop()
+        self.assertEqual((m.major(), m.leftovers()), ("15", []))
+        c.bin_dir = c.old_bin
+        m.start()
+        c.wait_ready()
+
+    def test_no_room(self):
+        if os.geteuid() != 0:
+            self.skipTest("a small volume needs root")
+        c = self.cluster(1)
+        volume = os.path.dirname(c.members[0].data_dir)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=200m,mode=700", "tmpfs", volume], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", volume], check=True)
+        c.own(volume)
+        c.begin()
+        self.assert_refused(c, because=r"MB.* free")
+        self.assertEqual(c.members[0].leftovers(), [])
+        self.assertIsNotNone(c.primary())
+
+
+if __name__ == "__main__":
+    main()
