@@ -58,6 +58,7 @@ class Checker {
     CheckBackup(m_, add_);
     CheckSource(m_, add_);
     CheckVolumes(m_, add_);
+    CheckUpgrade(m_, add_);
     if (!m_.shared_settings().empty()) Absolute("shared_settings", m_.shared_settings(), "a file");
     if (!engine_.has_server) return;
     Absolute("shim.socket", m_.shim().socket(), "the unix socket of mainstay-shim");

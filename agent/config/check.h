@@ -35,6 +35,8 @@ MetricsConfig ConvertMetrics(const v1::Metrics& m);
 void CheckVolumes(const v1::AgentConfig& m, const AddProblem& add);
 VolumesConfig ConvertVolumes(const v1::AgentConfig& m);
 
+// For the section upgrade (upgrade.cc).
+void CheckUpgrade(const v1::AgentConfig& m, const AddProblem& add);
 // And for the section source (source.cc).
 void CheckSource(const v1::AgentConfig& m, const AddProblem& add);
 engine::postgres::SourceOptions ConvertSource(const v1::AgentConfig& m);

@@ -251,6 +251,7 @@ struct Config {
   BackupConfig backup;
   RestoreConfig restore;
   engine::postgres::SourceOptions source;
+  bool upgrade_by_itself = true;  // upgrade.start
 
   Duration probe_interval{};
   Duration probe_timeout{};

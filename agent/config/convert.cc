@@ -64,6 +64,7 @@ election::Settings ToSettings(const v1::AgentConfig& m) {
   s.sync_count = m.sync_count();
   s.takeover =
       e.takeover() == v1::Election::TAKEOVER_LEASE ? election::Takeover::kLease : election::Takeover::kQuorum;
+  s.upgrade_hold = ToDuration(m.upgrade().hold());
   s.failsafe = e.failsafe();
   s.has_source = !ConvertSource(m).addresses.empty();
   s.bootstrap_resumes = s.has_source || !m.restore().cluster().empty();
@@ -146,6 +147,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.volumes = ConvertVolumes(m);
   c.source = ConvertSource(m);
   c.tls = ToTls(m);
+  c.upgrade_by_itself = m.upgrade().start() == v1::Upgrade::START_AUTO;
   c.http = ToHttp(m);
   c.metrics = ConvertMetrics(m.metrics());
   for (const auto& member : m.members()) {

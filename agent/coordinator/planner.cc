@@ -24,8 +24,9 @@ namespace {
 
 constexpr int kMaxLeaderPolls = 8;  // then the cluster counts as having no primary
 constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
-constexpr Duration kCall = std::chrono::seconds(55);     // one request; less than kAskPatience
-constexpr Duration kSwapCall = std::chrono::minutes(6);  // RestoreData; less than kSwapPatience
+constexpr Duration kCall = std::chrono::seconds(55);          // one request; less than kAskPatience
+constexpr Duration kSwapCall = std::chrono::minutes(6);       // RestoreData; less than kSwapPatience
+constexpr Duration kRehearsalCall = std::chrono::minutes(9);  // likewise
 
 }  // namespace
 
@@ -58,7 +59,9 @@ LockPlace Planner::LockOf(const ClusterKey& key) const {
   const bool kube = !absl::StartsWith(where, "file:");
   if (kube && !absl::StrContains(where, absl::StrCat(":", key.ns, "/"))) return {};
   return {where, parts_.kube, key.name,
-          now.leader == nullptr ? "" : now.leader->status()->database().system_id()};
+          now.leader == nullptr || now.leader->status()->database().former_data()
+              ? ""
+              : now.leader->status()->database().system_id()};
 }
 
 PlanStatus Planner::StatusOf(const ClusterKey& key, const v1::Plan& plan) const {
@@ -247,7 +250,10 @@ void Planner::Send(const ClusterKey& key, const AgentRequest& question) {
   };
   // This replica may have lost leadership while the record was written.
   if (absl::Status status = MayChange(); !status.ok()) return answered(status);
-  const Duration patience = question.command.verb == rpc::AdminVerb::kRestoreData ? kSwapCall : kCall;
+  const rpc::AdminVerb verb = question.command.verb;
+  const Duration patience = verb == rpc::AdminVerb::kRestoreData ? kSwapCall
+                            : rpc::RowOf(verb).rehearses         ? kRehearsalCall
+                                                                 : kCall;
   parts_.forward->Call(
       question.address, question.command, question.expected, patience,
       [answered, member = question.member, loop = parts_.loop](absl::StatusOr<rpc::AdminAnswer> answer) {

@@ -15,6 +15,7 @@
 #include "lib/base/strings.h"
 #include "lib/coordinator/failover_rank.h"
 #include "lib/coordinator/leader_state.h"
+#include "lib/coordinator/upgrade_members.h"
 #include "lib/rpc/admin_client.h"
 
 namespace mainstay::ctl {
@@ -52,8 +53,7 @@ class Run {
     const Duration patience = std::min<Duration>(kPatience, common_.timeout);
     cluster_ = rpc::RowOf(command_.verb).moves_writes ? DiscoverLeader(seeds_, patience, tls_)
                                                       : Discover(seeds_, false, patience, tls_);
-    if (const int code = CheckAnswers(rpc::ToString(command_.verb), cluster_, seeds, common_, program_);
-        code != kExitOk)
+    if (const int code = CheckAnswers(row().Typed(), cluster_, seeds, common_, program_); code != kExitOk)
       return code;
     old_leader_ = cluster_.leader;
     old_epoch_ = cluster_.epoch;
@@ -64,10 +64,14 @@ class Run {
   }
 
  private:
+  const rpc::VerbRow& row() const { return rpc::RowOf(command_.verb); }
+  std::string Message(const v1::AdminReply& reply) const {
+    return row().rehearses ? PrintableLines(reply.message()) : Printable(reply.message());
+  }
+
   int Say(int code, const std::string& text) const {
     if (progress_ != nullptr) progress_->Clear();
-    *program_.err << "mainstay " << rpc::ToString(command_.verb) << ": " << text
-                  << (text.back() == '\n' ? "" : "\n");
+    *program_.err << "mainstay " << row().Typed() << ": " << text << (text.back() == '\n' ? "" : "\n");
     return code;
   }
 
@@ -85,6 +89,19 @@ class Run {
                             " requires TLS; give --tls-ca, --tls-cert and --tls-key, or --config"));
   }
 
+  // A streaming standby, which spares the primary; false if there is none.
+  bool ChooseRehearser() {
+    const std::string& obstacle = cluster_.best->upgrade().obstacle();
+    if (!obstacle.empty()) Say(kExitOk, "the primary would not begin now: " + Printable(obstacle));
+    int best = 0;
+    for (const auto& [name, known] : cluster_.members) {
+      if (known.own == nullptr || coordinator::RehearsalRank(*known.own) <= best) continue;
+      best = coordinator::RehearsalRank(*known.own);
+      address_ = known.address;
+    }
+    return best > 0;
+  }
+
   // Chooses the agent that gets the request.
   int Choose() {
     if (rpc::RowOf(command_.verb).GoesToMember()) {
@@ -97,6 +114,7 @@ class Run {
       address_ = known.address;
       return kExitOk;
     }
+    if (command_.verb == AdminVerb::kCheckUpgrade && ChooseRehearser()) return kExitOk;
     if (cluster_.leader_answers) {
       address_ = cluster_.members[cluster_.leader].address;
       return kExitOk;
@@ -153,7 +171,7 @@ class Run {
     v1::RequestMeta meta;
     meta.set_reason(common_.reason);
     // A switchover applies only to the primary and epoch that the caller saw.
-    if (command_.verb == AdminVerb::kSwitchover) {
+    if (command_.verb == AdminVerb::kSwitchover || command_.verb == AdminVerb::kUndoUpgrade) {
       meta.set_expected_leader(old_leader_);
       meta.set_expected_epoch(old_epoch_);
     }
@@ -163,9 +181,9 @@ class Run {
   int Call() {
     command_.id = UuidV7();
     began_ = BootClock().Now();
-    const char* verb = rpc::ToString(command_.verb);
+    const char* verb = row().Typed();
     const OnInterrupt goes_on(
-        command_.dry_run
+        command_.dry_run || command_.verb == AdminVerb::kCheckUpgrade
             ? "\n"
             : absl::StrCat("\nmainstay ", verb,
                            ": the operation continues; follow it with `mainstay status --watch`\n"));
@@ -225,13 +243,15 @@ class Run {
   }
 
   int ReportOutcome(const v1::AdminReply& reply) {
-    const std::string message = Printable(reply.message());
+    const std::string message = Message(reply);
     switch (reply.status()) {
       case v1::ADMIN_STATUS_DONE:
         Done(message.empty() ? "done" : message, &reply);
         return Left(reply);
       case v1::ADMIN_STATUS_ACCEPTED:
-        if (!common_.no_wait && rpc::RowOf(command_.verb).target == rpc::VerbRow::kNewPrimary) return Await();
+        if (!common_.no_wait &&
+            (row().target == rpc::VerbRow::kNewPrimary || command_.verb == AdminVerb::kUndoUpgrade))
+          return Await();
         return Done(message.empty() ? "accepted" : message);
       default:
         return Declined(reply);
@@ -239,7 +259,7 @@ class Run {
   }
 
   int Declined(const v1::AdminReply& reply) const {
-    const std::string said = absl::StrCat(Printable(reply.member()), ": ", Printable(reply.message()));
+    const std::string said = absl::StrCat(Printable(reply.member()), ": ", Message(reply));
     return reply.status() == v1::ADMIN_STATUS_REFUSED ? Say(kExitRefused, "refused by " + said)
                                                       : Say(kExitFailed, "failed on " + said);
   }
@@ -257,7 +277,9 @@ class Run {
                       ",\"took_s\":", std::chrono::duration<double>(BootClock().Now() - began_).count(), "}");
       *program_.out << FormatMachineReadable(json, common_);
     } else {
-      *program_.out << rpc::ToString(command_.verb) << ": " << text << " (" << took << ")\n";
+      const size_t head = std::min(text.find(":\n"), text.size());  // a report may follow
+      *program_.out << row().Typed() << ": " << text.substr(0, head) << " (" << took << ")"
+                    << text.substr(head) << "\n";
     }
     return kExitOk;
   }

@@ -66,7 +66,21 @@ std::string ReadTime(const std::string& text, int64_t* unix_ms) {
   return "";
 }
 
+// Applies --check, --undo or --finish. Returns what is wrong with them, or "".
+std::string ChooseUpgradeVerb(CommandLine* p) {
+  if (p->command.verb != rpc::AdminVerb::kUpgrade) return "";
+  for (const auto& [verb, given] : p->verb_options) {
+    if (given && std::exchange(p->command.verb, verb) != rpc::AdminVerb::kUpgrade)
+      return "give only one of --check, --undo and --finish";
+  }
+  const bool undoes = p->command.verb == rpc::AdminVerb::kUndoUpgrade;
+  return p->command.accept_loss && !undoes ? "--accept-loss is for --undo only; an upgrade loses no write"
+                                           : "";
+}
+
 int ChangeCluster(CommandLine p, const Program& program) {
+  if (const std::string wrong = ChooseUpgradeVerb(&p); !wrong.empty())
+    return PrintFailure(program, "upgrade", kExitUsage, wrong);
   if (!p.durability.empty()) {
     p.command.durability = p.durability == "async"    ? election::Durability::kAsync
                            : p.durability == "strict" ? election::Durability::kStrict
@@ -82,7 +96,7 @@ int ChangeCluster(CommandLine p, const Program& program) {
   if (restore ? !p.common.coordinators.empty() : !Coordinators(p.common, program).empty())
     return RunCoordinatorVerb(p.command, p.change, p.common, program);
   if (const std::string why = NeedsCoordinator(p); !why.empty()) {
-    *program.err << "mainstay " << rpc::ToString(p.command.verb) << ": " << why << "\n";
+    *program.err << "mainstay " << rpc::RowOf(p.command.verb).Typed() << ": " << why << "\n";
     return kExitUsage;
   }
   return restore ? RunRestore(p.command, p.restored_file, p.common, program)

@@ -12,6 +12,7 @@
 #include "absl/strings/strip.h"
 #include "agent/ctl/table.h"
 #include "lib/coordinator/leader_state.h"
+#include "lib/coordinator/upgrade_members.h"
 #include "lib/engine/description.h"
 #include "lib/rpc/admin_client.h"
 #include "lib/rpc/api/address.h"
@@ -118,7 +119,8 @@ void Merge(Cluster* cluster) {
     known.row.set_in_record(before.in_record());
     known.row.set_voter(before.voter());
     known.row.set_sync(before.sync());
-    if (before.has_lag_bytes()) known.row.set_lag_bytes(before.lag_bytes());
+    if (before.has_lag_bytes() && !a.status->database().former_data())
+      known.row.set_lag_bytes(before.lag_bytes());
     known.address = a.address;
     known.own = &*a.status;
     if (a.status->member() == cluster->leader) cluster->leader_answers = true;
@@ -234,6 +236,8 @@ std::string EnumName(const google::protobuf::EnumDescriptor* type, int value) {
 }
 
 std::string StateText(const Cluster::MemberInfo& known) {
+  if (known.own != nullptr ? coordinator::IsHeld(*known.own) : known.unasked && known.row.held())
+    return "held";
   if (known.unasked) return EnumName(v1::DbState_descriptor(), known.row.state());
   if (known.own == nullptr) return "no answer";
   const auto& db = known.own->database();

@@ -58,6 +58,8 @@ std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::stri
   if (command.verb == AdminVerb::kBroker && command.task == rpc::BrokerTask::kEnableFlags)
     return "Enable all stable feature flags? There is no way back to the version before the upgrade.";
   const rpc::VerbRow& row = rpc::RowOf(command.verb);
+  // Without the flag the primary refuses, and says why.
+  if (command.verb == AdminVerb::kUndoUpgrade) return command.accept_loss ? row.question : "";
   const std::string member = command.target.empty() ? "the best replica" : command.target;
   const std::string primary = old_leader.empty() ? "nobody" : old_leader;
   std::string question = absl::StrReplaceAll(row.question, {{"{member}", member}, {"{primary}", primary}});

@@ -79,7 +79,16 @@ void AddAdmin(Grammar* app, CommandLine* p, const rpc::VerbRow& row) {
     p->is_admin = true;
     p->command.verb = verb;
     if (rpc::RowOf(verb).moves_writes) p->timeout = p->change.move_timeout;
+    if (rpc::RowOf(verb).rehearses) p->timeout = p->upgrade_timeout;
   };
+}
+
+void AddUpgradeOptions(Grammar* app, CommandLine* p) {
+  app->FindOption("--timeout")->variable = &p->upgrade_timeout;
+  for (const rpc::VerbRow& row : rpc::VerbTable()) {
+    if (row.option != nullptr) app->Add(row.option, &p->verb_options[row.verb], row.help);
+  }
+  app->Add("--accept-loss", &p->command.accept_loss, "with --undo: discard every write since the upgrade");
 }
 
 // `mainstay broker ...`, for RabbitMQ's definitions. Those that need a broker go to the maintenance leader.
@@ -242,7 +251,10 @@ Grammar BuildGrammar(CommandLine* p) {
       .OneOf({"all", "primary"})
       .implied = "primary";
   for (const rpc::VerbRow& row : rpc::VerbTable()) {
-    if (row.command != nullptr) AddAdmin(root->AddVerb(row.command, row.help), p, row);
+    if (row.command == nullptr || row.option != nullptr) continue;
+    Grammar* const app = root->AddVerb(row.command, row.help);
+    AddAdmin(app, p, row);
+    if (row.verb == rpc::AdminVerb::kUpgrade) AddUpgradeOptions(app, p);
   }
   AddBackupVerbs(root, p);
   AddSourceVerbs(root, p);

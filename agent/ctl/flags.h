@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "agent/ctl/agent_flags.h"
@@ -35,7 +36,9 @@ struct CommandLine {
   rpc::AdminCommand command;
   bool is_admin = false;
   std::string durability;
-  std::string member;  // of why
+  std::map<rpc::AdminVerb, bool> verb_options;  // VerbRow::option
+  std::string upgrade_timeout = "10m";          // the longest call
+  std::string member;                           // of why
   size_t limit = 20;
   ChangeFlags change;
   std::string at;  // of switchover

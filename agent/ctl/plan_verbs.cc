@@ -26,8 +26,10 @@ namespace {
 std::string StateWord(v1::StepState state) { return EnumName(v1::StepState_descriptor(), state); }
 
 std::string LineOfStep(const v1::Step& step, int steps) {
+  const std::string head =
+      step.message().substr(0, step.message().find(":\n"));  // the plan's end has the report
   return absl::StrCat(
-      "  ", step.number(), "/", steps, " ", StateWord(step.state()), ": ", Printable(step.message()),
+      "  ", step.number(), "/", steps, " ", StateWord(step.state()), ": ", Printable(head),
       step.has_elapsed() ? absl::StrCat(" (", FormatSeconds(Seconds(step.elapsed())), ")") : "");
 }
 
@@ -63,7 +65,8 @@ class Change {
     ask_.meta.set_reason(common_.reason);
     ask_.meta.set_dry_run(common_.dry_run);
     // A restore or a change of the primary applies only to the epoch that the caller saw.
-    if (command_.verb == rpc::AdminVerb::kPrepareRestore) ask_.meta.set_expected_epoch(cluster->epoch);
+    if (command_.verb == rpc::AdminVerb::kPrepareRestore || command_.verb == rpc::AdminVerb::kUndoUpgrade)
+      ask_.meta.set_expected_epoch(cluster->epoch);
     if (rpc::RowOf(command_.verb).target == rpc::VerbRow::kNewPrimary) {
       ask_.target = command_.target;
       ask_.meta.set_expected_epoch(cluster->epoch);
@@ -216,10 +219,10 @@ class Change {
     const bool good = end_.state() == v1::STEP_STATE_DONE || end_.state() == v1::STEP_STATE_SKIPPED ||
                       end_.state() == v1::STEP_STATE_WAITING;
     if (good) {
-      Print(Printable(end_.message()));
+      Print(PrintableLines(end_.message()));
       return kExitOk;
     }
-    return Say(kExitFailed, absl::StrCat(StateWord(end_.state()), ": ", Printable(end_.message())));
+    return Say(kExitFailed, absl::StrCat(StateWord(end_.state()), ": ", PrintableLines(end_.message())));
   }
 
   void Print(const std::string& message) const {
@@ -257,7 +260,7 @@ class Change {
 int RunCoordinatorVerb(const rpc::AdminCommand& command, const ChangeFlags& flags, const CommonFlags& common,
                        const Program& program) {
   const char* const verb =
-      command.verb == rpc::AdminVerb::kPrepareRestore ? "restore" : rpc::ToString(command.verb);
+      command.verb == rpc::AdminVerb::kPrepareRestore ? "restore" : rpc::RowOf(command.verb).Typed();
   CommonFlags asked = common;
   asked.dry_run = common.dry_run || command.dry_run;
   return Change(verb, command, asked, program).Go(flags);

@@ -66,7 +66,7 @@ std::string MemberTable(const Cluster& cluster, bool colours, bool wide) {
                                       RoleText(known),
                                       StateText(known),
                                       row.timeline() == 0 ? "-" : absl::StrCat(row.timeline()),
-                                      leads                 ? "-"
+                                      leads || row.held()   ? "-"
                                       : row.has_lag_bytes() ? Bytes(row.lag_bytes())
                                                             : "?",
                                       leads ? "-" : SyncText(row),
@@ -136,7 +136,7 @@ const char* SourceDoing(v1::SourceState state) {
   }
 }
 
-// The status that says most about the source: only the leader streams from it.
+// The status that says most about the source and an upgrade: only the leader deals with them.
 const v1::Status& SourceTeller(const Cluster& cluster) {
   return cluster.leader_answers ? *cluster.members.at(cluster.leader).own : *cluster.best;
 }
@@ -292,6 +292,8 @@ std::string RenderStatus(const Cluster& cluster, bool colours, bool wide, bool r
   std::string out = Heading(cluster, colours) + MemberTable(cluster, colours, wide);
   if (SourceTeller(cluster).has_source())
     absl::StrAppend(&out, "Source      ", Wrap(Printable(SourceText(cluster)), 12), "\n");
+  if (const v1::Status& teller = SourceTeller(cluster); teller.has_upgrade())
+    absl::StrAppend(&out, "Upgrade     ", Wrap(Printable(teller.upgrade().sentence()), 12), "\n");
   absl::StrAppend(&out, "Lock        ", Wrap(LockLine(cluster), 12), "\n");
   absl::StrAppend(&out, "Durability  ", Wrap(DurabilityLine(cluster), 12), "\n", ArchiveLines(cluster, wide));
   out += RestartLines(cluster);
@@ -314,6 +316,8 @@ std::string StatusJson(const Cluster& cluster, bool pretty, bool risks) {
       OrderedJson::parse(rpc::MessageToJson(cluster.best->durability(), false), nullptr, false);
   if (const v1::Status& teller = SourceTeller(cluster); teller.has_source())
     out["source"] = OrderedJson::parse(rpc::MessageToJson(teller.source(), false), nullptr, false);
+  if (const v1::Status& teller = SourceTeller(cluster); teller.has_upgrade())
+    out["upgrade"] = OrderedJson::parse(rpc::MessageToJson(teller.upgrade(), false), nullptr, false);
   if (const v1::Archive* const a = ArchiveOf(cluster); a != nullptr)
     out["archive"] = OrderedJson::parse(rpc::MessageToJson(*a, false), nullptr, false);
   out["members"] = OrderedJson::array();

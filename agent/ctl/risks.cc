@@ -23,6 +23,7 @@ void AddReplicaRisks(const Cluster& cluster, std::vector<std::string>* out) {
         out->push_back(absl::StrCat(name, " is saturated: new clients may wait or be refused"));
       continue;
     }
+    if (StateText(known) == "held") continue;
     ++others;
     if (known.row.no_failover() || known.own == nullptr) continue;  // no answer is a warning
     const std::string state = StateText(known);

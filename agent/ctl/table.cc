@@ -95,6 +95,13 @@ std::string Printable(const std::string& text) {
   return out;
 }
 
+std::string PrintableLines(const std::string& text) {
+  std::string out;
+  for (const absl::string_view line : absl::StrSplit(text, '\n'))
+    out += (out.empty() ? "" : "\n  ") + Printable(std::string(line));
+  return out;
+}
+
 std::string Bytes(uint64_t bytes) {
   static constexpr const char* kUnits[] = {"kB", "MB", "GB", "TB", "PB"};
   if (bytes < 1024) return absl::StrCat(bytes, " B");

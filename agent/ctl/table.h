@@ -38,6 +38,8 @@ std::string Wrap(const std::string& text, size_t indent);
 
 // Makes text from the network safe for a terminal: control characters, including ESC, become '?'.
 std::string Printable(const std::string& text);
+// The same for a text of several lines; those after the first are indented.
+std::string PrintableLines(const std::string& text);
 
 // "512 B", "1.2 MB" (1024), "12s", "3m10s", "2d4h"; LSN "0/5000060".
 std::string Bytes(uint64_t bytes);

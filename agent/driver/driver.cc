@@ -83,8 +83,10 @@ Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentSta
                 .go = [this] { EndPod(); }}),
       freezes_(parts.loop),
       promises_(parts.loop),
+      rehearsals_(parts.loop, parts.engine),
       state_(election::Start(options_.settings, std::move(memory), parts.loop->Now())) {
   extras_.engine = options_.engine_name;
+  extras_.upgrade.by_itself = options_.upgrade_by_itself;
   extras_.agent_version = options_.version;
   extras_.lock = parts.store->Describe();
   extras_.started_at = parts.loop->Now();
@@ -106,6 +108,7 @@ void Driver::Stop() {
   parts_.loop->Cancel(wake_timer_);
   engine_.Stop();
   peers_.Stop();
+  rehearsals_.Stop();
   admin_.Close();
   events_.clear();
 }
@@ -311,8 +314,12 @@ void Driver::PublishView() {
   viewed_at_ = parts_.loop->Now();
   const engine::Details details = parts_.engine->LastDetails();
   // A former primary gets no replica label while Services may still route the primary's clients to it.
-  if (news_.role == election::Role::kReplica && news_.former_primary != details.former_primary) {
+  // Nor does one with the data from before an upgrade.
+  const bool former_data = election::HasFormerData(state_);
+  if (news_.role == election::Role::kReplica &&
+      (news_.former_primary != details.former_primary || news_.former_data != former_data)) {
     news_.former_primary = details.former_primary;
+    news_.former_data = former_data;
     parts_.publisher->Publish(news_);
   }
   extras_.label_problem = parts_.publisher->Problem();
@@ -329,6 +336,7 @@ void Driver::PublishView() {
   store_.dates().Fill(&view.history);  // adds the dates that the core lacks for its own term
   board_.Put(std::move(view));
   CheckDueRestart(details, viewed_at_);
+  CheckDueUpgrade(viewed_at_);
 }
 
 }  // namespace mainstay::agent

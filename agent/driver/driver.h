@@ -22,6 +22,7 @@
 
 #include "agent/driver/admin_requests.h"
 #include "agent/driver/due_restart.h"
+#include "agent/driver/due_upgrade.h"
 #include "agent/driver/engine_runner.h"
 #include "agent/driver/interfaces.h"
 #include "agent/driver/journal.h"
@@ -29,6 +30,7 @@
 #include "agent/driver/peer_hub.h"
 #include "agent/driver/pending_replies.h"
 #include "agent/driver/pod_termination.h"
+#include "agent/driver/rehearsals.h"
 #include "agent/driver/store_runner.h"
 #include "agent/driver/timelines.h"
 #include "agent/driver/view.h"
@@ -46,6 +48,7 @@ struct DriverOptions {
   EngineRunner::Options engine;
   std::string engine_name = "fake";
   std::string version;
+  bool upgrade_by_itself = true;  // upgrade.start: auto
 };
 
 struct DriverParts {
@@ -130,6 +133,13 @@ class Driver : public FenceSink {
   void BeginAdmin(const rpc::AdminCommand& command);
   void BeginRestore(const rpc::AdminCommand& command);
   void BeginTask(const rpc::AdminCommand& command, EngineTask task);
+  void BeginUpgradeVerb(const rpc::AdminCommand& command, election::AdminAsked asked);
+  void BeginUpgradeCheck(const std::string& id);
+  void BeginUpgrade(const std::string& id);
+  std::string UpgradeRefusal() const;
+  void UpgradeRehearsed(const std::string& id, bool passed, const std::string& report);
+  void NoteUpgradeAnswer(const election::AnswerAdmin& answer);
+  void CheckDueUpgrade(MonoTime now);
   void NoteOutcome(const election::EngineDone& done);
   void SetWake(MonoTime wake);
   void PublishView();
@@ -158,6 +168,9 @@ class Driver : public FenceSink {
   Timelines timelines_;
   Losses losses_;
   DueRestart due_restart_;
+  DueUpgrade due_upgrade_;
+  Rehearsals rehearsals_;
+  std::string upgrade_id_;  // of the last request for an upgrade that the election got
   std::function<std::string()> reload_;
   BackupControl* backups_ = nullptr;
 

@@ -48,7 +48,12 @@ void Driver::Do(election::Notify& a) { peers_.Notify(a); }
 void Driver::Do(election::Publish& a) {
   extras_.role = a.role;
   journal_.Role(a.role, a.epoch);
-  news_ = {a.role, a.epoch, Others(), why_, parts_.engine->LastDetails().former_primary};
+  news_ = {a.role,
+           a.epoch,
+           Others(),
+           why_,
+           parts_.engine->LastDetails().former_primary,
+           election::HasFormerData(state_)};
   parts_.publisher->Publish(news_);
 }
 
@@ -56,6 +61,9 @@ void Driver::Do(election::Decision& a) {
   why_ = a.sentence;
   journal_.Decide(a, EpochNow());
 }
-void Driver::Do(election::AnswerAdmin& a) { admin_.Answer(a.id, a.status, std::move(a.message)); }
+void Driver::Do(election::AnswerAdmin& a) {
+  NoteUpgradeAnswer(a);
+  admin_.Answer(a.id, a.status, std::move(a.message));
+}
 
 }  // namespace mainstay::agent

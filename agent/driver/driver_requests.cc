@@ -55,6 +55,11 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
     case rpc::AdminVerb::kDemote:
       asked.kind = election::AdminKind::kDemote;
       break;
+    case rpc::AdminVerb::kUpgrade:
+    case rpc::AdminVerb::kCheckUpgrade:
+    case rpc::AdminVerb::kUndoUpgrade:
+    case rpc::AdminVerb::kFinishUpgrade:
+      return BeginUpgradeVerb(command, std::move(asked));
     case rpc::AdminVerb::kRestart:
       BeginTask(command, EngineTask::kRestart);
       return;
@@ -122,6 +127,9 @@ void Driver::BeginTask(const rpc::AdminCommand& command, EngineTask task) {
   }
   if (task == EngineTask::kRestart && state_.memory.fenced)
     return refuse("this member is fenced: `mainstay unfence` first");
+  if (task != EngineTask::kReload && election::IsHeld(state_))
+    return refuse(
+        "this member keeps the data from before the upgrade: run `mainstay upgrade --finish` first");
   std::string said = "done";
   if (task == EngineTask::kReinit)
     said = "started cloning from the primary; `mainstay status` shows the progress";

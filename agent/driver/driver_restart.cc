@@ -17,7 +17,8 @@ void Driver::CheckDueRestart(const engine::Details& details, MonoTime now) {
   const bool settled = state_.phase == Phase::kPrimary || state_.phase == Phase::kReplica;
   facts.possible = settled && !state_.admin.has_value() && !state_.shutdown && !state_.memory.fenced &&
                    !leaving_ && !pod_ending_ && extras_.shim.connected && state_.view != nullptr &&
-                   !state_.view->paused && state_.db.verdict == election::Verdict::kOk;
+                   !state_.view->paused && !election::HasFormerData(state_) &&
+                   state_.db.verdict == election::Verdict::kOk;
   if (!facts.due.empty() && facts.possible) {
     facts.others_well = UnhealthyMembers().empty();
     for (const election::Member& m : state_.view->members)

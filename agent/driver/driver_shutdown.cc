@@ -51,10 +51,13 @@ std::vector<election::Name> Driver::UnhealthyMembers() const {
   for (const election::Name& name : state_.set->expected) {
     const auto peer = std::find_if(state_.peers.begin(), state_.peers.end(),
                                    [&](const election::Peer& p) { return p.report.name == name; });
-    const bool well = peer != state_.peers.end() && now - peer->at < state_.set->suspicion &&
-                      peer->report.db_running &&
+    const bool heard = peer != state_.peers.end() && now - peer->at < state_.set->suspicion;
+    const bool well = heard && peer->report.db_running &&
                       (peer->report.leads || peer->report.can_vote || peer->report.self.no_failover);
-    if (!well) out.push_back(name);
+    // It stays stopped however long anybody waits.
+    const bool held = heard && state_.view != nullptr && name == state_.view->upgrade.held &&
+                      peer->report.system_id == state_.view->upgrade.former_id;
+    if (!well && !held) out.push_back(name);
   }
   return out;
 }

@@ -53,6 +53,7 @@ struct RoleUpdate {
   std::string why;                     // the decision's sentence
   // A replica that may still get the primary's clients, and so must not get readers yet.
   bool former_primary = false;
+  bool former_data = false;  // a replica with the data from before a major upgrade, which gets none either
 };
 class RolePublisher {
  public:

@@ -68,6 +68,10 @@ void Losses::Rejoined(const election::State& state, const engine::Details& detai
     rejoins_reported_ = l.number;
     // An administrator gave up these data by a restore in place.
     if (!l.bytes && l.epoch != 0 && state.view != nullptr && RestoredAfter(*state.view, l.epoch)) continue;
+    // A major upgrade kept every write, also if this member then had to clone.
+    if (state.view != nullptr && state.view->upgrade.step == election::Upgrade::Step::kDone && !l.bytes &&
+        l.epoch < state.view->upgrade.since)
+      continue;
     rpc::LossView out;
     out.found = "rejoin";
     out.unix_ms = l.found_ms;
@@ -90,6 +94,17 @@ void Losses::Rejoined(const election::State& state, const engine::Details& detai
 void Losses::Opened(const election::State& state, const election::EngineDone& done, int64_t unix_ms) {
   const Term term = std::exchange(term_, Term());
   if (term.epoch != 0 && !term.handed_over) ++view_.failovers;
+  // The data from before a major upgrade lack all writes since, and their positions are of another log.
+  const bool undone = state.view != nullptr && state.view->upgrade.step == election::Upgrade::Step::kUndone &&
+                      state.view->upgrade.since > term.epoch;
+  if (term.epoch != 0 && undone) {
+    return Add({.found = "takeover",
+                .unix_ms = unix_ms,
+                .epoch = term.epoch,
+                .from = term.holder,
+                .leader = state.set->self.name,
+                .until_ms = unix_ms});
+  }
   if (term.epoch == 0 || (!term.acknowledged_alone && !state.forced_loss)) return;
   // The promotion itself adds to the log. Positions of data in memory do not outlive a restart.
   const uint64_t had = term.handed_over && state.frozen ? state.frozen_at.offset : done.offset;

@@ -305,7 +305,8 @@ void LabelPublisher::Publish(const RoleUpdate& news) {
   const bool same = s.role == news.role;
   const bool former = news.role == election::Role::kReplica && news.former_primary;
   s.role = news.role;
-  s.rest = former ? election::Role::kUnknown : news.role;
+  const bool stale = news.role == election::Role::kReplica && news.former_data;
+  s.rest = former || stale ? election::Role::kUnknown : news.role;
   if (former && s.label == election::Role::kPrimary) {
     // Let the next primary remove this label while it sets its own. The Service then changes once instead of
     // twice, and kube-proxy waits a second between two changes.

@@ -15,6 +15,12 @@ Timelines::Pair Timelines::Current(const election::State& s) {
 }
 
 void Timelines::Observe(const election::State& state, const engine::FormerTimelines& former, MonoTime now) {
+  // A major upgrade begins with timeline 1 again.
+  if (!state.db.system_id.empty() && state.db.system_id != system_id_) {
+    system_id_ = state.db.system_id;
+    begun_.clear();
+    candidate_ = {};
+  }
   const Pair seen = Current(state);
   bool learned = false;
   if (seen != candidate_) {

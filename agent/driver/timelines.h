@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -32,6 +33,7 @@ class Timelines {
   using Pair = std::pair<uint32_t, election::Epoch>;  // a timeline, the epoch of the promotion that began it
   static Pair Current(const election::State& state);
 
+  std::string system_id_;
   Pair candidate_;
   MonoTime since_;
   std::map<uint32_t, election::Epoch> begun_;

@@ -57,6 +57,7 @@ rpc::MemberView Self(const State& s, const engine::Details& details, const ViewE
   m.heard_at = now;
   m.peer_address = s.set->self.peer_address;
   m.db_address = s.set->self.db_address;
+  m.former_data = election::HasFormerData(s);
   m.detail = details.activity.empty() ? Sentence(extras.failure) : details.activity;
   return m;
 }
@@ -68,6 +69,7 @@ rpc::MemberView Other(const State& s, const Name& name, MonoTime now) {
     if (p.report.name != name) continue;
     const election::PeerReport& r = p.report;
     m.heard_at = p.at;
+    m.former_data = s.view != nullptr && !r.system_id.empty() && r.system_id == s.view->upgrade.former_id;
     m.timeline = r.position.timeline;
     m.offset = r.position.offset;
     m.priority = r.self.priority;
@@ -88,6 +90,9 @@ rpc::MemberView Other(const State& s, const Name& name, MonoTime now) {
 void FillFromRecord(const State& s, rpc::MemberView* m) {
   if (s.view == nullptr) return;
   m->voter = s.view->HasVoter(m->name);
+  m->held = m->former_data && m->name == s.view->upgrade.held;
+  if (m->held && m->detail.empty())
+    m->detail = "keeps the data of version " + std::to_string(s.view->upgrade.from);
   const election::Member* member = s.view->FindMember(m->name);
   if (member == nullptr) return;
   m->in_record = true;
@@ -117,7 +122,7 @@ void FillMembers(const State& s, const engine::Details& details, const ViewExtra
              std::find(s.applied.names.begin(), s.applied.names.end(), name) != s.applied.names.end() &&
              std::any_of(details.replicas.begin(), details.replicas.end(),
                          [&name](const auto& replica) { return replica.name == name && replica.sync; });
-    if (name == v->leader) head = m.offset;
+    if (name == v->leader && !m.former_data) head = m.offset;
     v->members.push_back(std::move(m));
   }
   // The primary knows its standbys' positions better than their last report does.
@@ -126,7 +131,7 @@ void FillMembers(const State& s, const engine::Details& details, const ViewExtra
       if (s.lead && standby.name == m.name && standby.streaming)
         m.offset = std::max(m.offset, standby.flushed);
     }
-    if (head != 0 && m.offset != 0) m.lag_bytes = m.offset >= head ? 0 : head - m.offset;
+    if (head != 0 && m.offset != 0 && !m.former_data) m.lag_bytes = m.offset >= head ? 0 : head - m.offset;
   }
 }
 
@@ -177,6 +182,7 @@ rpc::DatabaseView Database(const State& s, const engine::Details& details, const
   db.state = s.db.state;
   db.writable = s.db.writable;
   db.refuses_writes = s.db.writable && details.refuses_writes;
+  db.former_data = election::HasFormerData(s);
   db.verdict = s.db.verdict;
   db.empty = s.db.empty;
   db.system_id = s.db.system_id;
@@ -209,6 +215,8 @@ std::string Sentence(const OperationFailure& failure) {
       {"lead_standbys", "running the database as the standby leader"},
       {"promote", "the promotion to primary"},
       {"reopen", "opening the database as primary"},
+      {"upgrade", "the upgrade of the data"},
+      {"swap_upgraded", "putting the upgraded data in place"},
       {"freeze", "a freeze for a failover"}};
   const auto word = kWords.find(failure.operation);
   const std::string times = failure.times == 1 ? "" : " " + std::to_string(failure.times) + " times";
@@ -268,6 +276,7 @@ rpc::StatusView BuildView(const State& s, const Journal& journal, const engine::
   if (v.role == Role::kPrimary || v.role == Role::kStandbyLeader)
     v.failover_obstacle = FailoverObstacle(s, v);
   FillWarnings(s, details, extras, now, &v);
+  FillUpgrade(s, extras.upgrade, extras.backups, now, &v);
   return v;
 }
 
@@ -287,6 +296,7 @@ std::string ViewKey(const State& s, const ViewExtras& extras, uint64_t decisions
       (extras.shim.connected ? 16 : 0) + (extras.engine_stuck ? 32 : 0) + (s.store_failures > 0 ? 64 : 0) +
       (s.view != nullptr && s.view->paused ? 128 : 0));
   add(decisions);
+  add(extras.upgrade.rehearsing ? 1 : 0);
   add(static_cast<uint64_t>(s.db.source.state) + (s.db.source.streaming ? 8 : 0));
   if (s.view != nullptr) {
     add(static_cast<uint64_t>(s.view->epoch));

@@ -9,6 +9,7 @@
 
 #include "agent/driver/interfaces.h"
 #include "agent/driver/journal.h"
+#include "agent/driver/upgrade_view.h"
 #include "agent/runtime/base/resource_warnings.h"
 #include "lib/election/state.h"
 #include "lib/engine/engine.h"
@@ -47,6 +48,7 @@ struct ViewExtras {
   rpc::FormerTimelines former_timelines;
   rpc::LossesView losses;
   BackupReport backups;
+  UpgradeNotes upgrade;
   int64_t unix_ms = 0;  // now
 };
 

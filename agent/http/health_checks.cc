@@ -32,6 +32,9 @@ std::vector<Check> LiveChecks(const rpc::StatusView& view, MonoTime loop_turned_
 std::vector<Check> ReadyChecks(const rpc::StatusView& view, bool serving) {
   if (view.broker != nullptr)
     return {{"serving", serving, ""}, {"node", view.broker->ready, view.broker->ready_why}};
+  // A Service for any member selects by readiness alone. Who has none may exclude this check.
+  if (view.held)
+    return {{"serving", serving, ""}, {"held", false, "it keeps the data from before the upgrade"}};
   const auto& db = view.database;
   // A standby leader serves reads and its replicas, also while the source is down.
   const bool role =

@@ -16,6 +16,7 @@ using rpc::Topic;
 // "" for a healthy one. A saturated server is alive, and has a problem of its own.
 const char* WhyUnhealthy(const rpc::StatusView& v) {
   const rpc::DatabaseView& db = v.database;
+  if (v.held) return "";
   switch (db.state) {
     case DbState::kUnknown:
       return "The state of its database is not known";

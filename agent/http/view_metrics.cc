@@ -180,13 +180,35 @@ void WriteSource(const rpc::SourceView& source, metrics::Writer& w) {
   if (source.lag_bytes) w.Sample(static_cast<double>(*source.lag_bytes));
 }
 
+void WriteUpgrade(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
+  using rpc::UpgradeState;
+  constexpr std::pair<UpgradeState, const char*> kStates[] = {
+      {UpgradeState::kWaiting, "waiting"},  {UpgradeState::kRehearsing, "rehearsing"},
+      {UpgradeState::kRefused, "refused"},  {UpgradeState::kRunning, "running"},
+      {UpgradeState::kFailed, "failed"},    {UpgradeState::kHolding, "holding"},
+      {UpgradeState::kUndoing, "undoing"},  {UpgradeState::kUndone, "undone"},
+      {UpgradeState::kFinished, "finished"}};
+  if (!v.upgrade) return;
+  Gauge(w, "mainstay_upgrade_held", "1 while this member keeps the data from before a major upgrade.",
+        v.held ? 1 : 0);
+  if (v.upgrade->state == UpgradeState::kUnknown || (v.role != Role::kPrimary && v.leader != v.member))
+    return;
+  States(w, "mainstay_upgrade_state",
+         "On the primary: where the major upgrade stands; 1 for the current state.", "state", kStates,
+         v.upgrade->state);
+  w.Family("mainstay_upgrade_undo_seconds", Type::kGauge,
+           "On the primary: how long the upgrade can still be undone.");
+  if (!v.upgrade->undo_until.is_past())
+    w.Sample(Seconds(std::max(Duration::zero(), v.upgrade->undo_until - now)));
+}
+
 // What the alerts and dashboards of all engines ask.
 void WriteHealth(const rpc::StatusView& v, MonoTime now, metrics::Writer& w) {
   Gauge(w, "mainstay_writable", "1 while this member accepts writes, as its last probe found.",
         AcceptsWrites(v, now) ? 1 : 0);
   w.Family("mainstay_healthy", Type::kGauge,
-           "1 while this member is a primary or standby leader that runs, a replica that streams or a broker "
-           "that serves.");
+           "1 while this member is a primary or standby leader that runs, a replica that streams or is held "
+           "after an upgrade, or a broker that serves.");
   w.Sample({{"member", v.member}}, IsHealthy(v) ? 1 : 0);
   w.Family("mainstay_member_expected", Type::kGauge, "1 for each member that `mainstay status` lists.");
   for (const auto& m : v.members) w.Sample({{"member", m.name}}, 1);
@@ -254,6 +276,7 @@ void WriteViewMetrics(const rpc::StatusView& v, MonoTime now, metrics::Writer& w
   WriteFailing(v, w);
   WriteMembers(v, now, w);
   if (v.source) WriteSource(*v.source, w);
+  WriteUpgrade(v, now, w);
   if (v.archive != nullptr) WriteArchive(*v.archive, UnixMillis(), w);
   if (v.dumps != nullptr) WriteDumps(*v.dumps, UnixMillis(), w);
 }

@@ -192,7 +192,7 @@ void AddPositions(const Facts& f, const rpc::MemberView& m, OrderedJson* out) {
   for (const auto& [prefix, at] : all) {
     const std::string lag = absl::StrCat(prefix, "lag");
     const std::string lsn = absl::StrCat(prefix, "lsn");
-    if (at == 0 || end == 0) {
+    if (at == 0 || end == 0 || m.former_data) {
       (*out)[lsn] = at == 0 ? "unknown" : Lsn(at);
       (*out)[lag] = "unknown";
     } else {

@@ -82,6 +82,7 @@ DriverOptions BuildDriverOptions(const Config& config, const EngineBuilder& buil
   o.engine.health.interval = config.probe_interval;
   o.engine.health.hung_after = config.hung_after;
   o.engine_name = std::string(config.engine->name);
+  o.upgrade_by_itself = config.upgrade_by_itself;
   o.version = MAINSTAY_VERSION;
   return o;
 }

@@ -11,12 +11,13 @@
 namespace mainstay::coordinator {
 
 // Ask the highest: the eligible member that is furthest. Any other would yield to that one, which does not know
-// that a loss is accepted.
-inline std::tuple<bool, bool, uint32_t, uint64_t> FailoverRank(const v1::Status& s) {
+// that a loss is accepted. A major upgrade begins with timeline 1 again, so former data would seem further.
+inline std::tuple<bool, bool, bool, uint32_t, uint64_t> FailoverRank(const v1::Status& s) {
   const bool eligible = std::none_of(s.members().begin(), s.members().end(), [&s](const v1::MemberStatus& m) {
     return m.name() == s.member() && m.no_failover();
   });
-  return {!s.database().empty(), eligible, s.database().timeline(), s.database().offset()};
+  return {!s.database().empty(), !s.database().former_data(), eligible, s.database().timeline(),
+          s.database().offset()};
 }
 
 }  // namespace mainstay::coordinator

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "google/protobuf/util/time_util.h"
 #include "lib/coordinator/fleet.h"
+#include "lib/coordinator/upgrade_members.h"
 
 namespace mainstay::coordinator {
 namespace {
@@ -36,6 +37,7 @@ std::string Trouble(const ClusterState& cluster, const Member& m) {
   const v1::Status& s = *m.status();
   if (s.fenced())
     return absl::StrCat(m.name, " is fenced; `mainstay unfence ", m.name, "` lets it start again");
+  if (IsHeld(s)) return "";
   if (!cluster.description().has_primary) {
     if (s.broker().ready()) return "";
     return absl::StrCat(m.name, " is ", s.broker().state().empty() ? "not ready" : s.broker().state());
@@ -141,7 +143,7 @@ int SyncGoal(const ClusterState& cluster) {
       s.durability().wished() == v1::DURABILITY_UNSPECIFIED)
     return 0;
   const auto can = [&](const Member& m) {
-    return &m != cluster.leader && m.up() && !m.status()->fenced() &&
+    return &m != cluster.leader && m.up() && !m.status()->fenced() && !IsHeld(*m.status()) &&
            std::none_of(s.members().begin(), s.members().end(), [&](const v1::MemberStatus& row) {
              return row.name() == m.name && row.no_failover();
            });
@@ -206,6 +208,10 @@ v1::ClusterSummary Summarize(const ClusterState& cluster, const std::string& pla
     if (LagOf(cluster, m, &lag)) out.set_worst_lag_bytes(std::max(out.worst_lag_bytes(), lag));
   }
   out.set_plan_id(plan_id);
+  if (cluster.leader != nullptr && cluster.leader->status()->has_upgrade()) {
+    *out.mutable_upgrade() = cluster.leader->status()->upgrade();
+    out.mutable_upgrade()->clear_undo_remaining();  // or each report would count as a change
+  }
   return out;
 }
 
@@ -237,6 +243,7 @@ v1::AgentView View(const ClusterState& cluster, const Member& member, MonoTime n
   if (s.has_last_decision()) *out.mutable_last_decision() = s.last_decision();
   for (const std::string& w : s.warnings()) out.add_warnings(w);
   out.set_fenced(s.fenced());
+  out.set_held(IsHeld(s));
   for (const std::string& p : s.database().pending_restart()) out.add_pending_restart(p);
   if (s.has_disk()) *out.mutable_disk() = s.disk();
   return out;

@@ -10,6 +10,7 @@
 #include "lib/base/wall_clock.h"
 #include "lib/coordinator/failover_rank.h"
 #include "lib/coordinator/plan.h"
+#include "lib/coordinator/upgrade_members.h"
 
 namespace mainstay::coordinator {
 namespace {
@@ -177,12 +178,14 @@ absl::Status Restart(const PlanRequest& ask, const ClusterState& cluster, v1::Pl
     if (m->status()->fenced())
       return absl::FailedPreconditionError(
           absl::StrCat(m->name, " is fenced; unfence it first, or name the others"));
+    if (IsHeld(*m->status()) && ask.members.empty()) continue;  // it stays stopped
     primary = primary || m == leader;
     if (m != leader || !has_primary) RestartOne(cluster, m->name, false, plan);
   }
   if (!primary || !has_primary) return absl::OkStatus();
-  const bool alone = std::none_of(cluster.members.begin(), cluster.members.end(),
-                                  [&](const Member& m) { return &m != leader && m.up(); });
+  const bool alone = std::none_of(cluster.members.begin(), cluster.members.end(), [&](const Member& m) {
+    return &m != leader && m.up() && !IsHeld(*m.status());
+  });
   if (ask.in_place || alone) {
     RestartOne(cluster, leader->name, true, plan);
     return absl::OkStatus();
@@ -193,6 +196,32 @@ absl::Status Restart(const PlanRequest& ask, const ClusterState& cluster, v1::Pl
   Add(plan, v1::STEP_KIND_WAIT_MEMBER, leader->name,
       absl::StrCat(leader->name, " is up and streaming again"));
   RestartOne(cluster, leader->name, false, plan);
+  return absl::OkStatus();
+}
+
+absl::Status CheckUpgrade(const ClusterState& cluster, v1::Plan* plan) {
+  const Member* asked = cluster.leader;
+  int best = 0;
+  for (const Member& m : cluster.members) {
+    if (!m.up() || RehearsalRank(*m.status()) <= best) continue;
+    best = RehearsalRank(*m.status());
+    asked = &m;
+  }
+  if (asked == nullptr) return LeaderOf(cluster).status();
+  AddAsk(plan, AdminVerb::kCheckUpgrade, asked->name, absl::StrCat(asked->name, " rehearses the upgrade"));
+  if (cluster.leader != nullptr && !cluster.leader->status()->upgrade().obstacle().empty())
+    plan->set_details(absl::StrCat(
+        "The primary would not begin now: ", cluster.leader->status()->upgrade().obstacle(), ".\n"));
+  return absl::OkStatus();
+}
+
+absl::Status UndoUpgrade(const ClusterState& cluster, v1::Plan* plan) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Member* leader, LeaderOf(cluster));
+  const std::string& held = leader->status()->upgrade().held();
+  const std::string to = held.empty() ? "the member with the former data" : held;
+  AddAsk(plan, AdminVerb::kUndoUpgrade, leader->name,
+         absl::StrCat(leader->name, " hands over to ", to, "; every write since the upgrade is discarded"));
+  Add(plan, v1::STEP_KIND_WAIT_LEADER, held, TakesOver(to, cluster));
   return absl::OkStatus();
 }
 
@@ -254,6 +283,10 @@ absl::Status AddSteps(const PlanRequest& ask, const ClusterState& cluster, int64
       return Failover(ask, cluster, plan);
     case AdminVerb::kRestart:
       return Restart(ask, cluster, plan);
+    case AdminVerb::kCheckUpgrade:
+      return CheckUpgrade(cluster, plan);
+    case AdminVerb::kUndoUpgrade:
+      return UndoUpgrade(cluster, plan);
     case AdminVerb::kBackup:
       return Backup(cluster, plan);
     case AdminVerb::kPrepareRestore:

@@ -66,8 +66,16 @@ std::string NotInSync(const ClusterState& cluster) {
   return d.sync_k() >= goal ? "" : absl::StrCat(d.sync_k(), " of ", goal, " replicas acknowledge");
 }
 
-// RestoreData takes longer than other requests.
-Duration PatienceOf(AdminVerb verb) { return verb == AdminVerb::kRestoreData ? kSwapPatience : kAskPatience; }
+// RestoreData and a rehearsal take longer than other requests.
+Duration PatienceOf(AdminVerb verb) {
+  return verb == AdminVerb::kRestoreData || rpc::RowOf(verb).rehearses ? kSwapPatience : kAskPatience;
+}
+
+// A rehearsal's report is long, and its plan is not recorded.
+size_t MessageLimit(const v1::Plan& plan) {
+  AdminVerb verb = AdminVerb::kPause;
+  return ParseMethod(plan.verb(), &verb) && rpc::RowOf(verb).rehearses ? 16384 : 1024;
+}
 
 const v1::BackupJob* FindJob(const v1::Status& status, const std::string& id) {
   for (const v1::BackupJob& job : status.backup_jobs()) {
@@ -100,7 +108,7 @@ v1::Step* PlanRun::Current() {
 
 void PlanRun::Finish(v1::Step* step, v1::StepState state, const std::string& message) {
   step->set_state(state);
-  step->set_message(Cut(message, 1024));
+  step->set_message(Cut(message, MessageLimit(plan_)));
   began_ = MonoTime();
   asking_ = false;
   ask_again_ = MonoTime();
@@ -108,7 +116,7 @@ void PlanRun::Finish(v1::Step* step, v1::StepState state, const std::string& mes
 
 Next PlanRun::End(v1::StepState state, const std::string& message) {
   plan_.set_state(state);
-  plan_.set_message(Cut(message, 1024));
+  plan_.set_message(Cut(message, MessageLimit(plan_)));
   for (v1::Step& step : *plan_.mutable_steps()) {
     if (!HasEnded(step.state())) step.set_state(v1::STEP_STATE_CANCELLED);
   }
@@ -186,7 +194,8 @@ AgentRequest PlanRun::RequestFor(const v1::Step& step, const Member& member) con
   q.command.reason = Cut(absl::StrCat(plan_.verb(), " by the coordinator for ", plan_.actor(),
                                       plan_.reason().empty() ? "" : ": ", plan_.reason()),
                          kMaxReason);
-  if (rpc::RowOf(q.command.verb).target == rpc::VerbRow::kNewPrimary)
+  if (rpc::RowOf(q.command.verb).target == rpc::VerbRow::kNewPrimary ||
+      q.command.verb == AdminVerb::kUndoUpgrade)
     q.expected = {plan_.leader(), plan_.epoch()};
   if (q.command.verb == AdminVerb::kPrepareRestore) {
     q.command.time_ms = TimeUtil::TimestampToMilliseconds(plan_.restore_to());

@@ -51,7 +51,9 @@ bool AreOfTwoClusters(const Agent& a, const Agent& b) {
   if (terms == Terms::kOther) return true;
   const std::string &mine = x.database().system_id(), &other = y.database().system_id();
   // A single cluster also shows two system ids while a member still has another cluster's data.
-  const bool other_data = !mine.empty() && !other.empty() && mine != other;
+  // So it does after a major upgrade, which the member with the former data knows of.
+  const bool upgraded = x.database().former_data() != y.database().former_data() && terms == Terms::kSame;
+  const bool other_data = !mine.empty() && !other.empty() && mine != other && !upgraded;
   const bool strangers = !Lists(x, y.member()) && !Lists(y, x.member());
   if (other_data && (strangers || x.lock().where() != y.lock().where())) return true;
   // A member that moves is known by two addresses until the former one fails.

@@ -18,7 +18,7 @@ export function allow(role) {
 // Actions on the whole cluster.
 export function clusterVerbs(reply, context) {
   if (right < 1) return [];
-  const {engine, leader, paused, following, members_up: up, members} = reply.summary;
+  const {engine, leader, paused, following, members_up: up, members, upgrade} = reply.summary;
   const {hasPrimary} = describe(engine);
   const out = [];
   const add = (label, spec) => out.push({label, run: () => confirm({...spec, ...context, epoch: reply.summary.epoch})});
@@ -33,7 +33,19 @@ export function clusterVerbs(reply, context) {
   if (!hasPrimary) return out;
   if (paused) add('Resume', {verb: 'resume', title: 'Resume automatic failover', button: 'Resume', text: 'A failed primary is replaced automatically again.'});
   else add('Pause', {verb: 'pause', title: 'No automatic failover until you resume', button: 'Pause', text: 'A primary that dies is not replaced meanwhile.'});
+  if (upgrade) addUpgradeVerbs(upgrade, add);
   return out;
+}
+
+function addUpgradeVerbs({state, from, to, held}, add) {
+  if (['waiting', 'refused', 'failed', 'undone'].includes(state)) {
+    add('Rehearse upgrade', {verb: 'check-upgrade', title: `Rehearse the upgrade from ${from} to ${to}`, button: 'Rehearse', text: 'No data are changed, and writes go on.'});
+    if (right > 1) add('Upgrade', {verb: 'upgrade', title: `Upgrade from ${from} to ${to}`, button: 'Upgrade', text: 'Connections will be closed, and writes stop meanwhile.'});
+  }
+  if (state !== 'holding' || right < 2) return;
+  add('Finish upgrade', {verb: 'finish-upgrade', title: `Let ${held} upgrade too`, button: 'Finish', text: 'The upgrade cannot be undone afterwards.'});
+  add('Undo upgrade', {verb: 'undo-upgrade', title: `Go back to version ${from}`, button: 'Undo', text: `${held} takes over with the data from before the upgrade.`,
+    options: [['accept_loss', 'Discard every write since the upgrade']], danger: (o) => o.accept_loss});
 }
 
 const failover = (target) => ({verb: 'failover', target, title: target ? `Fail over to ${target}` : 'Fail over to the best replica', button: 'Fail over',
@@ -41,7 +53,7 @@ const failover = (target) => ({verb: 'failover', target, title: target ? `Fail o
 
 // Actions on one member.
 export function memberVerbs(m, context) {
-  if (right < 1) return [];
+  if (right < 1 || m.view.held) return [];
   const name = m.view.member;
   const out = [];
   const epoch = Math.max(...context.members.map((o) => o.view.epoch));

@@ -21,9 +21,10 @@ const badge = h('span', {class: 'badge'}, h('i'), h('span'));
 const paused = h('span', {class: 'badge paused'}, 'No automatic failover');
 const facts = h('p', {class: 'facts'});
 const problem = h('p', {class: 'problem'});
+const upgrade = h('p', {class: 'muted upgrade'});
 const verbs = h('div', {class: 'verbs'});
 const planBox = h('div');
-const one = h('div', {}, h('div', {class: 'head'}, h('a', {class: 'back button', href: '#/'}, 'All clusters'), title, badge, paused), facts, problem, verbs, planBox,
+const one = h('div', {}, h('div', {class: 'head'}, h('a', {class: 'back button', href: '#/'}, 'All clusters'), title, badge, paused), facts, problem, upgrade, verbs, planBox,
   h('h2', {class: 'part'}, 'Members'), topology, h('h2', {class: 'part'}, 'What happened, and why'), time.timeline);
 
 export function openCluster(next) {
@@ -36,7 +37,7 @@ export function openCluster(next) {
   planBox.replaceChildren();
   say(title, nameOf(key));
   say(facts, '');
-  problem.hidden = paused.hidden = true;
+  problem.hidden = upgrade.hidden = paused.hidden = true;
   time.open(key);
   pane.replaceChildren(one);
   one.classList.add('fresh');
@@ -72,6 +73,8 @@ function draw(reply) {
   problem.hidden = !s.problem;
   mark(problem, `problem ${s.health}`);
   say(problem, plain(s.problem));
+  upgrade.hidden = !s.upgrade;
+  say(upgrade, s.upgrade ? `The upgrade ${plain(s.upgrade.sentence)}.` : '');
   drawVerbs(reply);
   drawTopology(reply, {key});
   followPlan(reply);
@@ -85,7 +88,7 @@ function durability(d) {
 
 function drawVerbs(reply) {
   const {leader, paused: held, epoch, health, plan_id: busy} = reply.summary;
-  const now = `${leader} ${held} ${epoch} ${health} ${busy}`;
+  const now = `${leader} ${held} ${epoch} ${health} ${busy} ${(reply.summary.upgrade || {}).state}`;
   if (now === offered) return;
   offered = now;
   const all = clusterVerbs(reply, {key});

@@ -27,6 +27,7 @@ function stateOf(m) {
     return [view.link === 'unknown' ? 'only other members report it' : since, false];
   }
   if (view.fenced) return ['fenced: its database is kept stopped', false];
+  if (view.held) return ['held: keeps the data from before the upgrade', true];
   const db = status.database || {};
   if (status.broker) return [status.broker.sentence || status.broker.state, status.broker.ready];
   if (db.activity) return [db.activity, true];
@@ -113,6 +114,7 @@ function edgeOf(m, context) {
   const {view, status} = m;
   const known = context.leader && view.link === 'up';  // lag needs a primary and a current report
   const lag = !known ? '' : view.lag_bytes === undefined ? 'lag not known' : `${bytes(view.lag_bytes)} behind`;
+  if (view.held) return ['no stream', '', 'cut'];
   if (view.link !== 'up' || view.fenced || !status.database || !status.database.streaming_from) return ['no stream', lag, 'cut'];
   return context.sync.includes(view.member) ? ['writes wait for it', lag, 'sync'] : ['asynchronous', lag, ''];
 }

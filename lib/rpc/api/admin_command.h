@@ -30,7 +30,7 @@ struct AdminCommand {
   std::string id;  // idempotency id: a repeated request gets the same answer and is executed once
   AdminVerb verb = AdminVerb::kPause;
   election::Name target;
-  bool accept_loss = false;     // kFailover, kPromote, kDemote; of RabbitMQ also kForget, kReinit
+  bool accept_loss = false;     // of the verbs with VerbRow::kLostWrites or kLostQueues
   bool source_stopped = false;  // kPromote
   bool dry_run = false;         // kPromote, kDemote
   election::Durability durability = election::Durability::kGuarded;  // kSetDurability

@@ -36,7 +36,9 @@ struct MemberView {
   std::string peer_address;
   std::string db_address;
   bool in_record = false;
-  std::string detail;  // "cloning from a: 45 %"
+  bool held = false;         // stays stopped with the data from before a major upgrade
+  bool former_data = false;  // has such data, held or not: its position is of another log
+  std::string detail;        // "cloning from a: 45 %"
 };
 
 // A decision of the core, kept in a ring (bounded by the driver: at most kMaxDecisions).
@@ -107,6 +109,7 @@ struct DatabaseView {
   election::DbState state = election::DbState::kUnknown;
   bool writable = false;
   bool refuses_writes = false;  // although it is `writable`
+  bool former_data = false;     // election::HasFormerData
   election::Verdict verdict = election::Verdict::kUnknown;
   bool empty = false;
   std::string system_id;
@@ -279,6 +282,30 @@ struct SourceView {
       lag_bytes;  // of this member behind it; absent: unknown, or the cluster does not follow
 };
 
+// In the order of v1::UpgradeState.
+enum class UpgradeState : uint8_t {
+  kUnknown,  // only the primary knows
+  kWaiting,
+  kRehearsing,
+  kRefused,  // by the last rehearsal
+  kRunning,
+  kFailed,
+  kHolding,
+  kUndoing,
+  kUndone,
+  kFinished
+};
+
+// The major upgrade (docs/MAJOR_UPGRADE.md), as far as this member knows.
+struct UpgradeView {
+  UpgradeState state = UpgradeState::kUnknown;
+  int32_t from = 0, to = 0;
+  std::string sentence;
+  std::string obstacle;  // primary: why it would refuse to begin now
+  election::Name held;
+  MonoTime undo_until;  // primary; the distant past: not known
+};
+
 struct StatusView {
   uint64_t serial = 0;  // rises with each publication
   std::string cluster;
@@ -296,11 +323,14 @@ struct StatusView {
   std::vector<MemberView> members;  // sorted by name, self included
   bool paused = false;
   bool fenced = false;
+  bool held = false;  // election::IsHeld
   bool shim_connected = false;
   std::optional<election::Pending> pending;
   std::vector<election::HistoryEntry> history;
   LossesView losses;
-  std::optional<SourceView> source;            // absent: none is configured, and the cluster does not follow
+  std::optional<UpgradeView> upgrade;  // absent: it has the programs of one version, and no member is held
+  election::Upgrade last_upgrade;      // of the record
+  std::optional<SourceView> source;    // absent: none is configured, and the cluster does not follow
   std::shared_ptr<const BrokerView> broker;    // null: another engine
   std::shared_ptr<const ArchiveView> archive;  // null: this member does not archive now
   std::shared_ptr<const DumpView> dumps;       // null: this member has no part in dumps

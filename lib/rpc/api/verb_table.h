@@ -24,6 +24,10 @@
   X(SetDurability, SetDurabilityRequest)   \
   X(Promote, PromoteRequest)               \
   X(Demote, DemoteRequest)                 \
+  X(Upgrade, UpgradeRequest)               \
+  X(CheckUpgrade, UpgradeRequest)          \
+  X(UndoUpgrade, UndoUpgradeRequest)       \
+  X(FinishUpgrade, UpgradeRequest)         \
   X(Broker, BrokerRequest)                 \
   X(Backup, MakeBackupRequest)             \
   X(PrepareRestore, PrepareRestoreRequest) \
@@ -31,19 +35,23 @@
   X(EndBackupJob, EndBackupJobRequest)
 
 // Those that a coordinator runs as a plan: X(the agent's method, that of coordinator.proto, its request).
-#define MAINSTAY_COORDINATOR_VERBS(X)                     \
-  X(Switchover, Switchover, CoordinatorSwitchoverRequest) \
-  X(Failover, Failover, CoordinatorFailoverRequest)       \
-  X(Pause, Pause, CoordinatorPauseRequest)                \
-  X(Resume, Resume, CoordinatorResumeRequest)             \
-  X(Restart, Restart, CoordinatorRestartRequest)          \
-  X(Reload, Reload, CoordinatorReloadRequest)             \
-  X(Reinit, Reinitialize, ReinitializeRequest)            \
-  X(Fence, Fence, CoordinatorFenceRequest)                \
-  X(Unfence, Unfence, CoordinatorUnfenceRequest)          \
-  X(Promote, Promote, CoordinatorPromoteRequest)          \
-  X(Demote, Demote, CoordinatorDemoteRequest)             \
-  X(Backup, Backup, BackupRequest)                        \
+#define MAINSTAY_COORDINATOR_VERBS(X)                        \
+  X(Switchover, Switchover, CoordinatorSwitchoverRequest)    \
+  X(Failover, Failover, CoordinatorFailoverRequest)          \
+  X(Pause, Pause, CoordinatorPauseRequest)                   \
+  X(Resume, Resume, CoordinatorResumeRequest)                \
+  X(Restart, Restart, CoordinatorRestartRequest)             \
+  X(Reload, Reload, CoordinatorReloadRequest)                \
+  X(Reinit, Reinitialize, ReinitializeRequest)               \
+  X(Fence, Fence, CoordinatorFenceRequest)                   \
+  X(Unfence, Unfence, CoordinatorUnfenceRequest)             \
+  X(Promote, Promote, CoordinatorPromoteRequest)             \
+  X(Demote, Demote, CoordinatorDemoteRequest)                \
+  X(Upgrade, Upgrade, CoordinatorUpgradeRequest)             \
+  X(CheckUpgrade, CheckUpgrade, CoordinatorUpgradeRequest)   \
+  X(UndoUpgrade, UndoUpgrade, CoordinatorUndoUpgradeRequest) \
+  X(FinishUpgrade, FinishUpgrade, CoordinatorUpgradeRequest) \
+  X(Backup, Backup, BackupRequest)                           \
   X(PrepareRestore, Restore, RestoreRequest)
 
 namespace mainstay::rpc {
@@ -79,6 +87,7 @@ struct VerbRow {
 
   bool GoesToMember() const { return target == kMember || target == kMemberOrAll; }
   bool Has(Field field) const { return (fields & field) != 0; }
+  const char* Typed() const { return option != nullptr ? command : name; }  // in the command line's messages
 
   AdminVerb verb;
   const char* name;  // in the audit log, metrics, messages and requests of the coordinator's page
@@ -87,8 +96,10 @@ struct VerbRow {
   uint16_t fields = 0;
   bool deletes_data = false;  // also without accept_loss
   bool moves_writes = false;  // to or from the source: nobody can write between two such requests
+  bool rehearses = false;     // a major upgrade, which may take minutes; its answer has several lines
   // `mainstay COMMAND [member]`. Null: `broker`, `backup` and `restore` have grammars of their own.
   const char* command = nullptr;
+  const char* option = nullptr;  // that makes another verb's command mean this verb
   const char* help = nullptr;
   const char* member_help = "member";
   const char* question = "";  // to confirm, with {member} and {primary}; "": none

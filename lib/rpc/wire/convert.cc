@@ -151,6 +151,7 @@ absl::StatusOr<election::PeerReport> FromProto(const v1::PeerReport& in) {
   out.can_vote = in.can_vote();
   out.lock_changed = in.lock_changed();
   out.take = in.take();
+  out.programs = {in.previous_major(), in.next_major()};
   out.node_silent = in.node_silent();
   if (in.has_site_since()) out.site_since = in.site_since();
   out.to_replay = in.to_replay();
@@ -173,6 +174,8 @@ void ToProto(const election::PeerReport& in, const std::string& cluster, v1::Pee
   if (in.stream_age < kMaxAge) SetAge(in.stream_age, out->mutable_stream_age());
   out->set_lock_changed(in.lock_changed);
   out->set_take(in.take);
+  out->set_previous_major(in.programs.previous);
+  out->set_next_major(in.programs.next);
   out->set_node_silent(in.node_silent);
   if (in.site_since) out->set_site_since(*in.site_since);
   out->set_to_replay(in.to_replay);

@@ -71,6 +71,7 @@ void ToProto(const DatabaseView& in, MonoTime now, v1::DatabaseStatus* out) {
   out->set_state(ToProto(in.state));
   out->set_writable(in.writable);
   out->set_refuses_writes(in.refuses_writes);
+  out->set_former_data(in.former_data);
   out->set_verdict(ToProto(in.verdict));
   out->set_empty(in.empty);
   out->set_system_id(in.system_id);
@@ -133,6 +134,7 @@ void ToProto(const MemberView& in, MonoTime now, v1::MemberStatus* out) {
   out->set_db_address(in.db_address);
   out->set_in_record(in.in_record);
   out->set_detail(in.detail);
+  out->set_held(in.held);
 }
 
 void ToProto(const DecisionView& in, v1::Decision* out) {
@@ -183,6 +185,19 @@ void ToProto(const SourceView& in, v1::SourceStatus* out) {
   out->set_state(ToProto(in.state));
   out->set_streaming(in.streaming);
   if (in.lag_bytes) out->set_lag_bytes(*in.lag_bytes);
+}
+
+void ToProto(const UpgradeView& in, MonoTime now, v1::UpgradeStatus* out) {
+  static_assert(static_cast<int>(UpgradeState::kFinished) == v1::UpgradeState_MAX);
+  out->set_state(static_cast<v1::UpgradeState>(in.state));
+  out->set_from(in.from);
+  out->set_to(in.to);
+  out->set_sentence(in.sentence);
+  out->set_obstacle(in.obstacle);
+  out->set_held(in.held);
+  if (in.undo_until.is_past()) return;
+  *out->mutable_undo_remaining() =
+      TimeUtil::NanosecondsToDuration(std::max<int64_t>(0, (in.undo_until - now).count()));
 }
 
 void SetTime(int64_t unix_ms, google::protobuf::Timestamp* out) {
@@ -259,6 +274,7 @@ void ToProto(const StatusView& in, MonoTime now, int64_t unix_ms, bool decisions
   }
   for (const LossView& l : in.losses.newest) ToProto(l, out->add_losses());
   if (in.source) ToProto(*in.source, out->mutable_source());
+  if (in.upgrade) ToProto(*in.upgrade, now, out->mutable_upgrade());
   if (in.broker != nullptr) ToProto(*in.broker, out->mutable_broker());
   if (in.archive != nullptr) ToProto(*in.archive, out->mutable_archive());
   for (const BackupJobView& job : in.backup_jobs) {
