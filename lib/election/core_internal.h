@@ -155,6 +155,9 @@ void IngestSourceFollowed(Context& c, const EngineDone& e, const EngineRequest& 
 bool OfCluster(const Record& r, const std::string& system_id);  // also data from before its upgrade
 bool SwapPending(const State& s);  // the upgrade is recorded, and its data lie beside the former ones
 bool Undoes(const State& s);       // the lock was released for this member's former data
+// Without a record, a missing member may be the only one that has opened the data of another major version.
+bool NewerDataMayExist(const State& s);
+bool DataIdInDoubt(const State& s);  // the attempt may have interrupted an operation that replaces the data
 std::string RefuseUpgradeRequest(const Context& c, const AdminAsked& e);  // "": it may go on
 void NoteTakenData(const State& s, Record* acquired);
 

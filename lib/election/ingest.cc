@@ -40,8 +40,12 @@ void SeeDamaged(Context& c, const std::string& version, std::string problem) {
 bool OtherCluster(const State& s, const Record& r) {
   if (s.memory.cluster_id.empty() || r.cluster_id.empty() || r.cluster_id == s.memory.cluster_id)
     return false;
-  // An upgrade that this member has not seen yet, or a record from before one that it has.
-  if (r.upgrade.former_id == s.memory.cluster_id || r.cluster_id == s.memory.upgrade.former_id) return false;
+  // An upgrade that this member has not seen yet.
+  const std::string& former = r.upgrade.former_id;
+  if (!former.empty() && (former == s.memory.cluster_id || former == s.db.system_id)) return false;
+  // A record from before one that it has seen. If a later one lacks it, the upgraded data are left as they are.
+  const std::string& known = s.memory.upgrade.former_id;
+  if (!known.empty() && r.epoch < s.memory.record_epoch && OfCluster(r, known)) return false;
   return !s.db_known || s.db.empty || s.db.system_id != r.cluster_id;
 }
 

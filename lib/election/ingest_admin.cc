@@ -8,11 +8,9 @@ namespace {
 
 constexpr Duration kRestorePatience = std::chrono::minutes(5);  // until restored data are open
 constexpr Duration kMoveTimeout = std::chrono::seconds(45);     // of a promotion or a demotion
-constexpr Duration kUpgradeTimeout = std::chrono::hours(7);     // longer than the engine may take
 
 Duration LeastTimeout(AdminKind kind) {
   if (kind == AdminKind::kRestore) return kRestorePatience;
-  if (kind == AdminKind::kUpgrade) return kUpgradeTimeout;
   const bool moves = kind == AdminKind::kPromote || kind == AdminKind::kDemote;
   return moves || kind == AdminKind::kUndoUpgrade ? kMoveTimeout : Duration{};
 }
@@ -116,6 +114,13 @@ void IngestAdmin(Context& c, const AdminAsked& e) {
       if (Present(s) && !s.view->cluster_id.empty() && !c.set().volatile_data && s.db.empty) {
         answer(AdminStatus::kRefused,
                c.set().self.name + " has no data, so it cannot become primary; see `mainstay status`");
+        return;
+      }
+      if (Present(s) && HasFormerData(s) && !SwapPending(s) && !e.force) {
+        answer(AdminStatus::kRefused,
+               c.set().self.name +
+                   " has data of another major version than the last primary; to discard every "
+                   "write since they parted, add --accept-loss");
         return;
       }
       AskForTakeover(c, e, e.force);

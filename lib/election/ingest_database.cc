@@ -1,6 +1,5 @@
 // Updates the state from probes of the local database and from the results of operations on it.
 #include <algorithm>
-#include <utility>
 
 #include "lib/election/core_internal.h"
 
@@ -208,7 +207,8 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       s.db.state = DbState::kStopped;
       break;
     case EngineOp::kSwapUpgraded:
-      s.db.system_id = std::exchange(s.db.upgraded_id, "");
+      s.db.system_id = op.memory.cluster_id;
+      s.db.upgraded_id.clear();
       s.db.state = DbState::kStopped;
       s.frozen = false;
       break;

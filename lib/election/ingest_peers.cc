@@ -51,6 +51,9 @@ std::string RefuseFreeze(const Context& c, const FreezeAsked& e) {
   if (s.phase == Phase::kAcquiring && !StoreIdle(s)) return "it is acquiring the lock";
   if (s.phase == Phase::kStepdown || (!EngineIdle(s) && s.engine.op == EngineOp::kKill))
     return "the database is being killed";
+  // A freeze would start its database (U3), and its position counts only in these cases.
+  if (Present(s) && IsHeld(s) && e.cause != Cause::kLost && e.cause != Cause::kForced)
+    return "it keeps the data from before the upgrade";
   if (c.now < s.promised_until) return "it promised the primary not to take over";
   if (Present(s) && s.view->paused && e.cause != Cause::kForced && !s.view->release.released) return "paused";
   if (e.cause == Cause::kSuspected && Present(s) && !s.view->release.released &&
@@ -160,6 +163,11 @@ void IngestPeer(Context& c, const PeerReport& e) {
     it = s.peers.insert(it, Peer{});
   }
   if (!PeerFresh(s, *it, c.now)) it->since = c.now;
+  // The record does not change when upgraded data open, and in `strict` writes wait for this member.
+  if (e.leads && e.db_running && !it->report.db_running && HasFormerData(s)) {
+    s.engine_failures = 0;
+    s.engine_retry = std::min(s.engine_retry, c.now);
+  }
   it->report = e;
   it->at = c.now;
   s.memory.max_epoch = std::max({s.memory.max_epoch, e.record_epoch, e.promised});

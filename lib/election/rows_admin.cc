@@ -116,6 +116,7 @@ void ActAdminLate(Context& c) {
   std::string why = SwitchoverWaitsFor(c) + DemotionWaitsFor(c.s);
   if (c.s.admin->kind == AdminKind::kSetDurability)
     why = "the lock does not answer; `mainstay status` shows whether it was recorded";
+  if (c.s.admin->kind == AdminKind::kUpgrade && !c.s.admin->begun) why = UpgradeObstacle(c.s, c.now);
   if (why.empty()) why = c.s.attempt.verdict;
   FinishAdminRequest(c, AdminStatus::kFailed,
                      "not done in time" + (why.empty() ? std::string("; see `mainstay why`") : ": " + why));

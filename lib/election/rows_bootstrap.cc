@@ -65,6 +65,7 @@ void ActBootstrapRecord(Context& c) {
     s.memory.cluster_id.clear();
     s.memory.durability_asked.reset();
     s.memory.site = Site{};
+    s.memory.upgrade = Upgrade{};
     if (s.lock == LockView::kAbsent) s.view.reset();
   }
   if (s.lock == LockView::kAbsent && !InjectedBug(Bug::kCreateNow)) s.probation.emplace();

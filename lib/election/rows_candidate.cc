@@ -49,7 +49,8 @@ void ActLockChanged(Context& c) {
 }
 
 bool CanTakeLock(const Context& c) {
-  return StoreIdle(c.s) && EngineIdle(c.s) && DecideTakeover(c).choice == TakeoverDecision::kTake;
+  return StoreIdle(c.s) && EngineIdle(c.s) && !DataIdInDoubt(c.s) &&
+         DecideTakeover(c).choice == TakeoverDecision::kTake;
 }
 
 void ActTake(Context& c) {

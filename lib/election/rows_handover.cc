@@ -19,8 +19,11 @@ static std::string Unready(const Context& c, const Name& name) {
   if (!c.set().database) return "";
   const Peer* p = FindPeer(c.s, name);
   if (p == nullptr || !PeerFresh(c.s, *p, c.now)) return name + " does not answer";
-  if (!p->report.can_vote || p->report.record_epoch != c.s.view->epoch)
-    return name + " has not confirmed that it streams from the primary of epoch " +
+  const bool held = name == c.s.view->upgrade.held;
+  if ((!p->report.can_vote && !held) || p->report.record_epoch != c.s.view->epoch)
+    return name +
+           (held ? " has not read the record of epoch "
+                 : " has not confirmed that it streams from the primary of epoch ") +
            std::to_string(c.s.view->epoch);
   const Duration blind = p->report.record_age + (c.now - p->at);
   if (blind > c.set().suspicion) return name + " has not seen the lock renewed for " + Seconds(blind);
@@ -91,7 +94,8 @@ static bool SwitchoverNotBegun(const State& s) {
 
 bool SwitchoverImpossible(const Context& c) {
   const State& s = c.s;
-  if (!SwitchoverNotBegun(s) || !c.set().database || s.admin->undoes) return false;
+  if (!SwitchoverNotBegun(s) || !c.set().database) return false;
+  if (s.admin->undoes) return s.view->upgrade.held != s.admin->target;
   // Do not refuse on a probe from before the request: the target may have joined since.
   if (s.db.at < s.admin->since) return false;
   return s.admin->target.empty() ? BestSuccessor(c, false).empty() : !StandbyStreams(s, s.admin->target);
@@ -100,16 +104,18 @@ bool SwitchoverImpossible(const Context& c) {
 void ActRefuseSwitchover(Context& c) {
   FinishAdminRequest(
       c, AdminStatus::kRefused,
-      "the target is not a streaming replica now, or none can take over; see `mainstay status`");
+      c.s.admin->undoes
+          ? "the hold has just ended; to go back, restore a backup into a new cluster"
+          : "the target is not a streaming replica now, or none can take over; see `mainstay status`");
 }
 
 bool SwitchoverAsked(const Context& c) {
   const State& s = c.s;
-  const bool asked =
-      SwitchoverNotBegun(s) &&
-      (!c.set().database || s.admin->undoes ||
-       (s.admin->target.empty() ? !BestSuccessor(c, true).empty()
-                                : StandbyStreams(s, s.admin->target) && Ready(c, s.admin->target)));
+  const bool asked = SwitchoverNotBegun(s) &&
+                     (!c.set().database ||
+                      (s.admin->target.empty() ? !BestSuccessor(c, true).empty()
+                                               : (s.admin->undoes || StandbyStreams(s, s.admin->target)) &&
+                                                     Ready(c, s.admin->target)));
   // No switchover while the lock's store is down: the lock could not be released.
   const bool reached = MustStepDown(s) || s.store_failures == 0;
   return (asked || MustStepDown(s)) && reached && EngineFree(s) && StoreIdle(s) && Permitted(s, c.now) &&
@@ -198,7 +204,7 @@ std::string SwitchoverWaitsFor(const Context& c) {
   if (s.store_failures > 0) return "the lock's store does not answer";
   const Name target = s.admin->target.empty() ? BestSuccessor(c, false) : s.admin->target;
   if (target.empty()) return "";
-  if (c.set().database && !StandbyStreams(s, target))
+  if (c.set().database && !s.admin->undoes && !StandbyStreams(s, target))
     return "the primary does not list " + target + " as a streaming replica";
   return Unready(c, target);
 }
@@ -212,7 +218,8 @@ bool SwitchoverSeen(const Context& c) {
 void ActSwitchoverSeen(Context& c) {
   const Name now = c.s.view->holder_name;
   const Name target = c.s.admin->target;
-  const bool good = target.empty() || now == target;
+  const bool undone = c.s.view->upgrade.step == Upgrade::Step::kUndone;
+  const bool good = (target.empty() || now == target) && (undone || !c.s.admin->undoes);
   const std::string is = c.s.view->site.following ? " is the standby leader" : " is the primary";
   c.facts = now;
   if (good && c.s.admin->undoes) {
@@ -221,8 +228,11 @@ void ActSwitchoverSeen(Context& c) {
         now + " is the primary now, with the data from before the upgrade; the others copy them");
     return;
   }
-  FinishAdminRequest(c, good ? AdminStatus::kDone : AdminStatus::kFailed,
-                     good ? now + is + " now" : target + " did not take over; " + now + is);
+  FinishAdminRequest(
+      c, good ? AdminStatus::kDone : AdminStatus::kFailed,
+      good ? now + is + " now"
+           : (c.s.admin->undoes ? "the upgrade was not undone; " : target + " did not take over; ") + now +
+                 is);
 }
 
 bool SwitchoverRolledBack(const Context& c) {

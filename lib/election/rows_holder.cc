@@ -8,7 +8,8 @@ bool MayBeOpen(const State& s) {
          (!EngineIdle(s) && (s.engine.op == EngineOp::kPromote || s.engine.op == EngineOp::kReopen));
 }
 
-// Ends the term without writing to the lock (R3), and kills the database if it may be open.
+// Ends the term without writing to the lock (R3), and kills the database if it may be open. An upgrade
+// is cancelled, because the former version cannot open beside it.
 static void AbandonTerm(Context& c) {
   State& s = c.s;
   const bool published = s.phase == Phase::kPrimary || s.phase == Phase::kHandover || s.open_epoch != 0;
@@ -18,7 +19,7 @@ static void AbandonTerm(Context& c) {
     FinishAdminRequest(c, AdminStatus::kFailed, "the lock was lost meanwhile; see `mainstay why`");
   if (!c.set().database) {
     SetPhase(c, Phase::kReplica);
-  } else if (MayBeOpen(s)) {
+  } else if (MayBeOpen(s) || (!EngineIdle(s) && s.engine.op == EngineOp::kUpgrade)) {
     SetPhase(c, Phase::kStepdown);
     StartKill(c);
   } else if (s.phase != Phase::kStepdown) {

@@ -16,7 +16,9 @@ static bool MayFollow(const Context& c) {
       c.now < s.engine_retry)
     return false;
   if (s.view->holder_name == c.set().self.name || s.memory.fenced || s.shutdown) return false;
-  if (IsHeld(s)) return false;
+  if (IsHeld(s) && !InjectedBug(Bug::kHeldFollows)) return false;
+  // Or it could have new data and a state that knows nothing of them, from which it might recreate the record.
+  if (HasFormerData(s) && s.saved.cluster_id != s.view->cluster_id) return false;
   // Q1: a member that froze or was promoted does not stream until it reads a record of another holder, of
   // that epoch or later.
   if (s.view->epoch < s.memory.promised && !InjectedBug(Bug::kNoSup)) return false;

@@ -12,9 +12,13 @@
 namespace mainstay::election {
 namespace {
 
+constexpr Duration kUpgradeTimeout = std::chrono::hours(7);  // longer than the engine may take
+
+// The request may have waited for the lock's store, or even for another term.
 bool UpgradeAsked(const Context& c) {
   const State& s = c.s;
-  return AdminIs(s, AdminKind::kUpgrade) && !s.admin->begun && MayWrite(c) && !s.shutdown && !s.memory.fenced;
+  return AdminIs(s, AdminKind::kUpgrade) && !s.admin->begun && MayWrite(c) && !s.shutdown &&
+         !s.memory.fenced && UpgradeObstacle(s, c.now).empty();
 }
 
 bool Announced(const State& s) {
@@ -33,7 +37,9 @@ Name MemberToHold(const Context& c) {
     if (!PeerFresh(s, p, c.now) || p.report.self.no_failover || s.view->FindMember(p.report.name) == nullptr)
       continue;
     able++;
-    if (p.report.system_id == s.view->cluster_id && p.report.position.offset >= s.demotion->log_end->offset)
+    const Position& at = p.report.position;
+    const bool whole = OnLineage(s, at) && at.offset >= s.demotion->log_end->offset;
+    if (p.report.system_id == s.view->cluster_id && (whole || InjectedBug(Bug::kHoldAny)))
       held = p.report.name;
   }
   const bool enough = able > std::max(1, c.set().sync_count);
@@ -60,15 +66,16 @@ void ActStopForUpgrade(Context& c) {
   State& s = c.s;
   c.facts = Versions(s.view->upgrade);
   s.admin->begun = true;
+  s.admin->deadline = c.now + kUpgradeTimeout;
   SetPhase(c, Phase::kHandover);
   s.handover->upgrade.emplace();
   StartEngine(c, EngineOp::kCheckpoint, s.view->epoch);
 }
 
-// Once the data are complete, the write that names them may have been sent.
+// The write that names the upgraded data may have been sent. The release then keeps it from landing, or follows it.
 bool UpgradeUnwanted(const Context& c) {
   const State& s = c.s;
-  return s.handover->upgrade && s.handover->upgrade->system_id.empty() && (s.shutdown || s.memory.fenced) &&
+  return s.handover->upgrade && (s.shutdown || s.memory.fenced) &&
          (s.handover->upgrade->ran || StoppedForHandover(s));
 }
 
@@ -119,6 +126,7 @@ void ActCommitUpgrade(Context& c) {
   u.held = MemberToHold(c);
   c.facts += ", " + Versions(u) + (u.held.empty() ? "" : "; " + u.held + " keeps the former data");
   Write(c, std::move(r), Purpose::kAcquire);
+  if (InjectedBug(Bug::kEarlySwap)) StartEngine(c, EngineOp::kSwapUpgraded, s.view->epoch);
 }
 
 bool UpgradeCommitted(const Context& c) {
@@ -170,6 +178,8 @@ void ActUpgradeDone(Context& c) {
 bool HoldOver(const Context& c) {
   const State& s = c.s;
   if (s.view->upgrade.held.empty() || !MayWrite(c) || AdminIs(s, AdminKind::kSwitchover)) return false;
+  const Peer* held = FindPeer(s, s.view->upgrade.held);
+  if (held != nullptr && held->report.system_id == s.view->cluster_id) return true;  // it has lost its disk
   return AdminIs(s, AdminKind::kFinishUpgrade) || c.now >= s.opened_at + c.set().upgrade_hold;
 }
 

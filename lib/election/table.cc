@@ -96,10 +96,8 @@ const Row kRows[] = {
     {"upgrade.open", In(Phase::kHandover), "the record names the upgraded data",
      "The upgrade is recorded: open the upgraded data.", "opening", false, UpgradeCommitted, ActOpenUpgraded},
     {"upgrade.unwanted", In(Phase::kHandover),
-     "a shutdown or a fence was requested before the upgraded data "
-     "were complete",
-     "Give up the upgrade: the former major version stays.", "stepdown", false, UpgradeUnwanted,
-     ActUpgradeUnwanted},
+     "a shutdown or a fence was requested before the upgrade was recorded",
+     "Give up the upgrade, and release the lock.", "stepdown", false, UpgradeUnwanted, ActUpgradeUnwanted},
     {"upgrade.failed", In(Phase::kHandover), "the database did not stop cleanly, or could not be upgraded",
      "The upgrade failed: open the former major version again.", "opening", false, UpgradeFailed,
      ActUpgradeFailed},
@@ -115,7 +113,7 @@ const Row kRows[] = {
     {"upgrade.done", In(Phase::kPrimary), "the record shows the requested change",
      "The request about the upgrade is done.", "", true, UpgradeDone, ActUpgradeDone},
     {"upgrade.finish", In(Phase::kPrimary),
-     "a member has kept the former data for long enough, or an administrator asked",
+     "a member has kept the former data for long enough or has lost them, or an administrator asked",
      "Give up the way back: the member that kept the former data upgrades them too.", "", false, HoldOver,
      ActEndHold},
     // Nobody shall read its stale data (U3).

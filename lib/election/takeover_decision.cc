@@ -122,7 +122,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
     return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + DescribeAnswers(answers)};
   const FreezeAnswered* best = BestRanked(s, able, ranked);
   // Offsets of different lineages are not comparable, so the winner needs the longest log of the newest one.
-  const bool stands = SyncMode(s) || !by_lineage;
+  const bool stands = SyncMode(s) || !by_lineage || NewerDataMayExist(s);
   const bool behind = ranked ? stands && std::pair(best->position.lineage, best->position.offset) < newest
                              : best->position.offset < longest;
   if (behind)
@@ -196,7 +196,8 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   }
   // A cluster that was never opened must not become a second one beside one that was.
   // Beside a source, a missing member may be the only one that knows which of the two accepts writes.
-  const bool needs_all = SyncMode(s) || NeverOpened(s) || s.set->has_source || s.memory.site.following;
+  const bool needs_all =
+      SyncMode(s) || NeverOpened(s) || s.set->has_source || s.memory.site.following || NewerDataMayExist(s);
   const bool forced =
       s.attempt.cause == Cause::kForced || (s.forced_loss && s.attempt.started < s.forced_until);
   if (!missing.empty() && !over) return {TakeoverDecision::kWait, "", "waiting for " + missing};
@@ -323,15 +324,18 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
 
 // A member with data of a later term than the record's, or "". An old record was put back then; that member has
 // seen the newer one, so it takes over as if the record were lost. Heartbeats count too, because a candidate
-// with every write of the record's term awaits no answers. Terms of another cluster do not count.
+// with every write of the record's term awaits no answers. Terms of another cluster do not count, but
+// an upgrade that the record lacks looks like one. `async` may lose a later term, though not an upgrade (U2).
 Name OfLaterTerm(const State& s, MonoTime now) {
   const auto later = [&](const Position& p) { return p.lineage > s.view->epoch; };
-  const auto ours = [&](const Peer& p) { return p.report.system_id == s.view->cluster_id; };
+  const auto ours = [&](const Peer& p) {
+    return p.report.system_id == s.view->cluster_id ? SyncMode(s) : p.report.programs.previous != 0;
+  };
   for (const Peer& p : s.peers)
     if (PeerFresh(s, p, now) && ours(p) && later(p.report.position)) return p.report.name;
   for (const FreezeAnswered& a : s.attempt.answers) {
     const Peer* p = FindPeer(s, a.from);
-    if (later(a.position) && (p == nullptr || ours(*p))) return a.from;
+    if (later(a.position) && (p == nullptr ? SyncMode(s) : ours(*p))) return a.from;
   }
   return "";
 }
@@ -365,15 +369,15 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
               a.from + " is primary under a later epoch than the record's: " + DescribeAnswers(all)};
   }
   const bool forced = s.attempt.cause == Cause::kForced && s.forced_loss;
-  if (const Name later = OfLaterTerm(s, now); !later.empty() && SyncMode(s) && !forced)
+  if (const Name later = OfLaterTerm(s, now); !later.empty() && !forced)
     return {TakeoverDecision::kBlocked, "",
             later + " has data of a later epoch than the record's: " + DescribeAnswers(all)};
   if (SelfComplete(s))
     return {TakeoverDecision::kTake, s.set->self.name,
             "has every write of this term (" + DescribeAnswers(all) + ")"};
+  if (forced) return DecideAsync(s, all, over, true, now);
   if (Undoes(s))
     return {TakeoverDecision::kBlocked, "", "this member lacks the last writes from before the upgrade"};
-  if (forced) return DecideAsync(s, all, over, true, now);
   return SyncMode(s) ? DecideSync(s, all, over) : DecideAsync(s, all, over, false, now);
 }
 

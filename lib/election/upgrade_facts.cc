@@ -49,7 +49,21 @@ bool IsHeld(const State& s) { return HasFormerData(s) && s.view->upgrade.held ==
 bool SwapPending(const State& s) { return HasFormerData(s) && s.db.upgraded_id == s.view->cluster_id; }
 
 bool Undoes(const State& s) {
+  if (InjectedBug(Bug::kFormerLeads)) return HasFormerData(s) && !SwapPending(s);
   return Chosen(s) && IsHeld(s) && s.view->upgrade.step == Upgrade::Step::kUndoing;
+}
+
+bool NewerDataMayExist(const State& s) {
+  const PersistentState& m = s.memory;
+  if (InjectedBug(Bug::kFormerAlone)) return false;
+  return m.upgrade.step == Upgrade::Step::kBegun ||
+         (!m.upgrade.former_id.empty() && s.db.system_id != m.cluster_id);
+}
+
+// Only these causes let a member take over that has not streamed since, and its record names its data.
+bool DataIdInDoubt(const State& s) {
+  const bool any_data = s.attempt.cause == Cause::kForced || s.attempt.cause == Cause::kLost;
+  return any_data && !s.memory.upgrade.former_id.empty() && s.db.at < s.engine_done_at;
 }
 
 std::string UpgradeObstacle(const State& s, MonoTime now) {
@@ -78,6 +92,8 @@ std::string RefuseUpgradeRequest(const Context& c, const AdminAsked& e) {
   if (e.kind == AdminKind::kUndoUpgrade) return RefuseUndo(c, e);
   if (e.kind == AdminKind::kFinishUpgrade && c.s.view->upgrade.former_id.empty())
     return "this cluster has not been upgraded";
+  if (const Name& held = c.s.view->upgrade.held; e.kind == AdminKind::kDemote && !held.empty())
+    return held + " keeps the data from before the upgrade: run `mainstay upgrade --finish` first";
   return "";
 }
 
