@@ -167,6 +167,9 @@ size_t ToolEnvironment(const Options& o, shim::wire::Tool tool, const char** out
       out[n++] = o.env[i];
   }
   if (english) out[n++] = "LC_ALL=C";
+  // A missing library that an application's setting names would refuse their sessions.
+  if (tool == shim::wire::Tool::kRewind || tool == shim::wire::Tool::kBasebackup)
+    out[n++] = "PGOPTIONS=-c local_preload_libraries=";
   return n;
 }
 

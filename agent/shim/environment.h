@@ -10,7 +10,7 @@ namespace mainstay::shimd {
 // Fills in `env`. Call it after all other options are set.
 void MakeEnvironment(char** environ_in, Options* o);
 
-// Writes a tool's environment to `out` (capacity kMaxEnv + 1) and returns the count. Tools run in the C
+// Writes a tool's environment to `out` (capacity kMaxEnv + 2) and returns the count. Tools run in the C
 // locale because their output is parsed. The exception is initdb, which gives the cluster the locale of its
 // environment.
 size_t ToolEnvironment(const Options& o, shim::wire::Tool tool, const char** out);

@@ -68,7 +68,7 @@ size_t TakeInput(const char** argv, size_t argc) {
   }
   if (spec.tool == wire::Tool::kRecover) argc = TakeInput(argv, argc);
   argv[argc] = nullptr;
-  const char* env[kMaxEnv + 3];
+  const char* env[kMaxEnv + 4];
   size_t n = ToolEnvironment(o, spec.tool, env);
   char passfile[1100];
   if (request.passfile[0] != 0) {

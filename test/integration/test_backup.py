@@ -144,7 +144,9 @@ class Dumps(ClusterCase):
         told = self.standby().archive("backup", "fetch", "--to", folder).stdout
         self.assertIn("pg_restore --create -d postgres app.dump", told)
         with open(os.path.join(folder, "globals.sql"), encoding="utf-8") as f:
-            self.assertIn("CREATE ROLE app", f.read())
+            roles = f.read()
+        self.assertIn("CREATE ROLE app", roles)
+        self.assertNotIn(" TO ;", roles)  # pg_dumpall's syntax error for an empty list
         expected = primary.sql("SELECT count(*), md5(string_agg(text, '' ORDER BY id)) FROM orders")
         self.assertEqual(expected[0][0], 20000)
         primary.superuser("DROP DATABASE app WITH (FORCE)")

@@ -30,6 +30,8 @@ constexpr char kRoles[] =
 //   database, so a recreated database postgres has none.
 // - Role settings that these sessions cannot request themselves (session_options.h), and those for
 //   pg_rewind and the server's slot synchronization, which request none.
+// - No libraries of applications. pg_dumpall writes an empty list as a syntax error, on which pg_upgrade fails. So
+//   one list names a library that is always there, and the other is emptied only while something else fills it.
 // - LOGIN for the superuser, and connections to the database postgres. The second column is the log text.
 constexpr char kMissing[] =
     "SELECT pg_catalog.format('GRANT CONNECT ON DATABASE postgres TO %I', r.rolname), ''"
@@ -63,6 +65,21 @@ constexpr char kMissing[] =
     " AND d.setdatabase OPERATOR(pg_catalog.=) 0 AND pg_catalog.concat(s.name, '=', "
     "pg_catalog.current_setting(s.name)) OPERATOR(pg_catalog.=) ANY (d.setconfig))"
     " UNION ALL "
+    "SELECT pg_catalog.format('ALTER ROLE %I %s', r.rolname, w.change), '' FROM pg_catalog.pg_authid r,"
+    " (SELECT EXISTS (SELECT FROM pg_catalog.pg_file_settings WHERE setting OPERATOR(pg_catalog.<>) ''"
+    " AND pg_catalog.lower(name) OPERATOR(pg_catalog.=) 'local_preload_libraries') OR EXISTS (SELECT FROM"
+    " pg_catalog.pg_db_role_setting, pg_catalog.unnest(setconfig) c WHERE setrole OPERATOR(pg_catalog.=) 0"
+    " AND pg_catalog.starts_with(c, 'local_preload_libraries='))) l(filled), LATERAL (VALUES"
+    " ('SET session_preload_libraries = plpgsql', 'session_preload_libraries=plpgsql', true, true),"
+    " ('SET local_preload_libraries FROM CURRENT', 'local_preload_libraries=', true, l.filled"
+    " AND pg_catalog.current_setting('local_preload_libraries') OPERATOR(pg_catalog.=) ''),"
+    " ('RESET local_preload_libraries', 'local_preload_libraries=', false, NOT l.filled)"
+    ") w(change, entry, wanted, applies)"
+    " WHERE r.rolname OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.name[]) AND w.applies AND w.wanted"
+    " OPERATOR(pg_catalog.<>) EXISTS (SELECT FROM pg_catalog.pg_db_role_setting d WHERE d.setrole"
+    " OPERATOR(pg_catalog.=) r.oid AND d.setdatabase OPERATOR(pg_catalog.=) 0"
+    " AND w.entry OPERATOR(pg_catalog.=) ANY (d.setconfig))"
+    " UNION ALL "
     "SELECT pg_catalog.format('ALTER ROLE %I LOGIN', r.rolname), 'the superuser was not allowed to log "
     "in: Mainstay works as this role, so it is allowed again'"
     " FROM pg_catalog.pg_authid r WHERE r.rolname OPERATOR(pg_catalog.=) $5 AND NOT r.rolcanlogin"
@@ -72,7 +89,7 @@ constexpr char kMissing[] =
     " FROM pg_catalog.pg_database WHERE datname OPERATOR(pg_catalog.=) 'postgres'"
     " AND (NOT datallowconn OR datconnlimit OPERATOR(pg_catalog.>=) 0)";
 
-constexpr char kSettings[] = "{session_preload_libraries,local_preload_libraries,event_triggers}";
+constexpr char kSettings[] = "{event_triggers}";
 constexpr char kReplicationSettings[] =
     "{role,default_transaction_read_only,exit_on_error,statement_timeout,lock_timeout,idle_session_timeout,"
     "idle_in_transaction_session_timeout,transaction_timeout}";
