@@ -1,4 +1,5 @@
 """A PostgreSQL cluster that gets the programs of a later major version, and what the tests of its upgrade share."""
+import copy
 import glob
 import os
 import subprocess
@@ -24,11 +25,13 @@ STEPS = {"initdb": ("initdb", "*.upgrade\\ -N*"), "restore": ("pg_restore", "*--
 
 
 def bin_dir(major):
+    """Also Debian's version comes from conda-forge: a later minor release may write what the newest major's cannot read yet."""
+    server = copy.copy(versions.SERVERS["postgresql"])
+    server.debian = None
     try:
-        at = versions.fetch(versions.SERVERS["postgresql"], major)
+        return f"{versions.fetch(server, major)}/bin"
     except versions.NotHere as why:
         raise unittest.SkipTest(f"PostgreSQL {major}: {why}")
-    return f"{at}/bin" if at else f"/usr/lib/postgresql/{major}/bin"
 
 
 class LoadOfMajors(Load):

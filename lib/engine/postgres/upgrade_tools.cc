@@ -82,9 +82,10 @@ std::string RestoreFailure(absl::string_view err, const std::string& dir) {
       at == std::string::npos
           ? ""
           : log.substr(at + kConnected.size(), log.find(" as user", at) - at - kConnected.size());
-  return absl::StrCat("The new version rejects the schema", database.empty() ? "" : " of ", database, ": ",
-                      Cut(OneLine(err), kMaxEvidence),
-                      " Change or drop that object, or install what it needs.");
+  return absl::StrCat(
+      "The new version rejects the schema", database.empty() ? "" : " of ", database, ": ",
+      Cut(OneLine(err), kMaxEvidence),
+      " Take the newest minor release of the new version. If you have it, change or drop that object.");
 }
 
 absl::Status Interruption(const absl::StatusOr<shim::ToolResult>& result) {
