@@ -28,6 +28,7 @@ class Upgrade(UpgradeCase):
 
         # The held member gets the kit from a primary that was a standby at the upgrade.
         c.ask("switchover")
+        c.wait("the new primary is open", c.announced_primary, 60)
         c.ask("upgrade", "--finish")
         c.wait_major("18")
         self.assert_nothing_lost(c, load)
