@@ -72,7 +72,8 @@ Record NextRecord(const Context& c) {
   r.cluster = c.set().cluster;
   r.lease = c.set().lease;
   if (r.cluster_id.empty()) r.cluster_id = c.s.db.system_id;
-  const bool open = c.s.lead && c.s.open_epoch == r.epoch;
+  // A primary's epoch also rises without another opening (holder.recreate, primary.raise).
+  const bool open = c.s.lead && c.s.open_epoch != 0 && (c.s.open_epoch == r.epoch || c.s.db.writable);
   if (open) r.base = c.s.memory.lineage;
   // A hung in-memory database may keep the lock (MustNotKill), so lasting for a lease proves nothing by itself.
   const bool proven = !c.set().volatile_data || c.s.db.verdict == Verdict::kOk;
