@@ -182,6 +182,12 @@ bool ParseCluster(const std::vector<std::string>& w, Scenario* s, std::string* p
       p.sync_count = 2;
     else if (w[i] == "two-sites")  // the second follows the first; its members have capitals in the trace
       p.source = sim::kMainstaySource;
+    else if (w[i] == "two-versions")  // the members have the programs for a major upgrade
+      p.upgrade_ms = 2000;
+    else if (w[i] == "upgrade-fails")
+      p.upgrade_fail_pm = 1000;
+    else if (w[i] == "short-hold")
+      p.hold_ms = 8000;
     else if (w[i] == "one-later")
       p.initial = p.members - 1;
     else if (w[i].size() == 1 && std::isdigit(static_cast<unsigned char>(w[i][0])) != 0)

@@ -77,13 +77,28 @@ void World::BeginAdmin(const Fault& f, int m) {
 
 // While the cluster is to become well again, people do what the agents tell them to.
 void World::PutRight() {
-  // Two clusters, because an old lock was put back by hand: people do as the agent tells them, and
-  // re-initialise the member of the one that is not the record's.
-  if (restored_ > 0 && (now_ - live_since_) / kSec == 30 && present_ && !damaged_ &&
+  PutUpgradeRight();
+  // Two clusters, because an old lock was put back by hand or an upgrade was lost with its record: people do as
+  // the agent tells them, and re-initialise the member of the one that is not the record's.
+  if ((restored_ > 0 || upgrades_.forked) && (now_ - live_since_) / kSec == 30 && present_ && !damaged_ &&
       !record_->cluster_id.empty()) {
+    // Two upgrades later nobody has the data that it names: people delete the lock, and restart the agents.
+    const auto named = [&](const Node& n) {
+      return record_->cluster_id == "s" + std::to_string(n.db.system);
+    };
+    if (!upgrades_.made.empty() && std::none_of(nodes_.begin(), nodes_.end(), named)) {
+      DeleteLock();
+      for (int m = 0; m < plan_.members; m++) {
+        StopAgent(m);
+        Push(now_, Ev::kAgentStart, m);
+      }
+      return;
+    }
     for (int m = 0; m < plan_.members; m++) {
       Node& n = nodes_[m];
-      if (!n.db.exists || n.db.writable || record_->cluster_id == "s" + std::to_string(n.db.system)) continue;
+      const std::string id = "s" + std::to_string(n.db.system);
+      if (!n.db.exists || n.db.writable || record_->cluster_id == id || record_->upgrade.former_id == id)
+        continue;
       Trace(m, "PEOPLE re-initialise a member of another cluster");
       LoseDisk(m);
       ReviveNode(m);

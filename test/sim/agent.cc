@@ -43,6 +43,7 @@ void World::StartAgent(int m) {
   s->dead_node = std::chrono::milliseconds(plan_.dead_node_ms);
   s->bootstrap_resumes = plan_.restore_ms > 0;
   s->has_source = has_source_;
+  s->upgrade_hold = std::chrono::milliseconds(plan_.hold_ms);
   n.settings = s;
   n.source = {};
   n.diverged = false;
@@ -169,7 +170,11 @@ void World::StepAgent(int m, const election::Event& event) {
   if (violated != nullptr && plan_.InjectedBug() == Bug::kNone) Fail("local", n.name + ": " + violated);
   for (const election::Action& action : r.actions) {
     const auto* decision = std::get_if<election::Decision>(&action);
-    if (decision != nullptr && other_ != nullptr) NoteDecision(m, decision->row);
+    if (decision == nullptr) continue;
+    if (other_ != nullptr) NoteDecision(m, decision->row);
+    if (std::string_view(decision->row) == "candidate.take" && n.state.forced_loss &&
+        (n.state.attempt.cause == election::Cause::kForced || n.state.attempt.started < n.state.forced_until))
+      upgrades_.loss_accepted = n.state.attempt.epoch;
   }
   if (lead && !n.state.lead) Reached(Moment::lost_lock, m);
   n.wake_gen++;

@@ -155,6 +155,7 @@ void World::OpenDb(int m, Epoch epoch, const SyncConfig& cfg) {
   dirty_ = true;
   Push(now_ + db_.Delay(5 * kMs), Ev::kWrite, m, -1, d.gen);
   Info(epoch).branch = d.log.branch;
+  CheckVersionOpens(m);
   CheckOpen(m);
   if (other_ != nullptr) CheckSiteOpens(m);
   CheckSets("opened");

@@ -79,6 +79,7 @@ struct Database {
   bool broken = false;       // a rewind was interrupted: needs another or a clone
   uint32_t system = 0;       // identifier
   uint32_t nonce = 0;        // of the data directory
+  uint32_t upgraded = 0;     // identifier of the upgraded data beside these
   Log log;
   Log consistent;       // after a rewind: not usable before its log has this
   int32_t newest = 0;   // newest number of a branch that is known here

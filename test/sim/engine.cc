@@ -26,7 +26,9 @@ void World::StartEngine(int m, election::EngineRequest&& op) {
   e.op = std::move(op);
   e.stage = 0;
   e.leader = -1;
-  const bool slow = e.op.op == EngineOp::kFollow || e.op.op == EngineOp::kBootstrap || e.op.discard;
+  e.links = false;
+  const bool slow = e.op.op == EngineOp::kFollow || e.op.op == EngineOp::kUpgrade ||
+                    e.op.op == EngineOp::kBootstrap || e.op.discard;
   const int64_t limit = slow ? 60 * kSec : plan_.fast != 0 ? 3 * kSec : 8 * kSec;
   e.deadline = now_ + limit;
   Push(e.deadline, Ev::kEngineTimeout, m, -1, e.gen);
@@ -90,6 +92,10 @@ void World::EngineStage(int m) {
       return DoFollowSource(m);
     case EngineOp::kAskSource:
       return DoAskSource(m);
+    case EngineOp::kUpgrade:
+      return DoUpgrade(m);
+    case EngineOp::kSwapUpgraded:
+      return DoSwapUpgraded(m);
     case EngineOp::kKill:
       if (e.stage++ == 0) return EngineNext(m, eng_.Delay(plan_.kill_us * kUs));
       if (plan_.volatile_data != 0 && n.db.running && !n.db.paused && eng_.Chance(700)) {
@@ -182,6 +188,7 @@ void World::DoPromote(int m) {
   if (e.stage == 1) {
     if (!SavePersistentState(m, e.op.memory)) return EngineFail(m, "no space left for what it must remember");
     if (!d.exists || d.broken) return EngineFail(m, "no usable data");
+    d.upgraded = 0;
     Show(m);
     e.stage = 2;
     if (!d.running && plan_.volatile_data != 0) return EngineFail(m, "the data died with their process");
@@ -245,6 +252,7 @@ void World::DoReopen(int m) {
   if (e.stage == 1) {
     if (!SavePersistentState(m, e.op.memory)) return EngineFail(m, "no space left for what it must remember");
     if (!d.exists || d.broken) return EngineFail(m, "no usable data");
+    d.upgraded = 0;
     Show(m);
     if (d.running && d.writable) {
       e.stage = 3;

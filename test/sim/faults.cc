@@ -175,6 +175,11 @@ void World::Begin(const Fault& f, int m, int n) {
     case K::tags:
     case K::restore_data:
       return BeginAdmin(f, m);
+    case K::upgrade:
+    case K::undo_upgrade:
+    case K::finish_upgrade:
+    case K::failover_held:
+      return BeginUpgradeRequest(f);
     case K::promote:
     case K::promote_force:
     case K::promote_stopped:

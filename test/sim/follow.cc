@@ -27,7 +27,9 @@ void World::NewData(int m, uint32_t system, Log log) {
 // up what came after it.
 void World::PutRestoredData(int m) {
   const Database& d = nodes_[m].db;
-  const Log at{d.log.branch, d.log.end - std::min<uint64_t>(d.log.end - 100, db_.Below(1000))};
+  const auto upgraded = upgrades_.made.find(d.system);
+  const uint64_t first = upgraded == upgrades_.made.end() ? 100 : upgraded->second.first.end;
+  const Log at{d.log.branch, d.log.end - std::min<uint64_t>(d.log.end - first, db_.Below(1000))};
   const int32_t number = std::max(d.newest, logs_.Number(d.log)) + 1;
   Trace(m, "DB: restored to %d/%llu", at.branch, static_cast<unsigned long long>(at.end));
   const uint32_t system = d.system;
@@ -65,6 +67,7 @@ void World::DoFollow(int m) {
   const Database& l = nodes_[p].db;
   const bool reachable = nodes_[p].node_up && !CutDb(m, p) && !CutDb(p, m) && l.Serves() && !l.paused;
   if (e.stage == 0) {
+    if (!e.op.former_data) d.upgraded = 0;
     if (d.running && d.paused) return EngineFail(m, "the database does not answer");
     if (!reachable || l.epoch != e.op.epoch)
       return EngineFail(m, "the leader cannot be reached under that epoch");
@@ -83,7 +86,7 @@ void World::DoFollow(int m) {
   }
   if (e.stage == 1) {  // rewind or clone is done
     if (e.goal.branch == -1) {
-      Copy(m, l);
+      ReplaceData(m, l);
     } else {
       d.log = logs_.Common(d.log, l.log);
       d.consistent = l.log;
@@ -144,6 +147,7 @@ void World::FollowData(int m) {
   Database& d = n.db;
   const Database& l = nodes_[e.leader].db;
   e.goal = {};
+  if (e.op.former_data && d.exists && d.system != l.system) return FollowOtherVersion(m);
   if (d.exists && d.system != l.system && !d.unopened) return EngineFail(m, "the data are of another system");
   // (Numbers of timelines tell nothing of whose history it is.)
   const bool part = plan_.InjectedBug() == Bug::kNumberIsHistory

@@ -68,6 +68,11 @@ const Case kCases[] = {
     {Bug::kEarlyToken, "moves"},
     {Bug::kTokenTwice, "moves"},
     {Bug::kAnyEnd, "lagging"},
+    {Bug::kEarlySwap, "commits"},
+    {Bug::kFormerLeads, "commits"},
+    {Bug::kFormerAlone, "alone"},
+    {Bug::kHeldFollows, "upgrades"},
+    {Bug::kHoldAny, "undos"},
 };
 
 TEST(InjectedBugs, EachIsFound) {

@@ -22,8 +22,9 @@
 // - passed_over: In-memory data: the new primary has at least as much of the newest term as anyone who
 //   answered and whose process survived
 // - early_token, two_sites, lost_in_move, discarded, empty_follower: X1-X3, see sites.cc
+// - early_upgrade, former_opens, hold, wrong_data: U1-U3, see upgrade.cc
 // - liveness: After the last fault, within 6 leases + 40 s + per member (clone + rewind + 3 starts) + 3
-//   times the longest replay, one primary acknowledges and all others stream for 5 s. In some runs the
+//   times the longest replay + the longest upgrade, one primary acknowledges and all others stream for 5 s. In some runs the
 //   primary stays dead, and the rest must recover if record and disks allow it
 #include <algorithm>
 #include <cstdarg>

@@ -53,7 +53,7 @@ void World::HealAll() {
   live_since_ = now_;
   // See `liveness` in invariants.cc: six leases, and for each member the time of a clone and three starts.
   live_bound_ = 6 * lease + plan_.members * (plan_.clone_ms + plan_.rewind_ms + 3 * plan_.start_ms) * kMs +
-                40 * kSec + 3 * replay;
+                40 * kSec + 3 * replay + 10 * plan_.upgrade_ms * kMs;
   if (other_ != nullptr) live_bound_ *= 3;  // one site after the other, and people between them
   Push(now_ + kSec, Ev::kPhase, -1);
 }
@@ -106,6 +106,9 @@ bool World::MayGoOnWithout(uint32_t gone) const {
   if (record_ == nullptr || !present_ || damaged_ || restored_ > 0 || record_->cluster_id.empty())
     return false;
   const Record& r = *record_;
+  // The write that names upgraded data may still land, and only their member has them.
+  if (std::any_of(nodes_.begin(), nodes_.end(), [](const Node& n) { return n.db.upgraded != 0; }))
+    return false;
   const auto left = [&](const election::Name& name) -> const Node* {
     const int m = Index(name);
     if (m < 0 || m >= plan_.members || (gone >> m & 1) != 0) return nullptr;

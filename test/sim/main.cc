@@ -151,6 +151,10 @@ void Print(const Options& o, const Totals& t, uint64_t found) {
               static_cast<double>(t.events) / t.wall, t.sim_hours, t.sim_hours * 3600 / t.wall,
               static_cast<U>(t.faults), static_cast<U>(t.opens), static_cast<U>(t.acks),
               static_cast<U>(t.kills), t.converge_max, static_cast<U>(found));
+  if (!o.json && t.upgraded > 0) {
+    std::printf("%llu upgrades, %llu undone, %llu replicas linked\n", static_cast<U>(t.upgraded),
+                static_cast<U>(t.undone), static_cast<U>(t.linked));
+  }
   if (o.json || t.proven + t.flagged == 0) return;
   std::printf(
       "%llu promotions with proof, %llu with a flag, %llu tokens given back, %llu sites superseded, %llu "

@@ -87,7 +87,8 @@ struct EngineRun {
   int64_t deadline = 0;
   int leader = -1;
   Log goal;
-  OlderData file;  // on the disk while a copy is made
+  bool links = false;  // kFollow: it upgrades its own files instead of a copy
+  OlderData file;      // on the disk while a copy is made
 };
 
 struct Node {

@@ -143,6 +143,11 @@ const char* BugName(election::Bug m) {
       "EarlyToken",
       "TokenTwice",
       "AnyEnd",
+      "EarlySwap",
+      "FormerLeads",
+      "FormerAlone",
+      "HeldFollows",
+      "HoldAny",
   };
   static_assert(sizeof(kNames) / sizeof(kNames[0]) == static_cast<size_t>(election::Bug::kCount),
                 "a bug has no name here");

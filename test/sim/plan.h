@@ -31,7 +31,8 @@ inline constexpr int kMainstaySource = 1, kForeignSource = 2;
                       X(start_ms, 200) X(promote_us, 35000) X(rewind_ms, 1500) X(clone_ms, 4000)             \
                           X(wal_timeout_ms, 5000) X(no_failover, 0) X(priority, 0) X(live, 1) X(bug, 0)      \
                           X(volatile_data, 0) X(gone, 0) X(replay_ups, 0) X(checkpoint, 1) X(sees_end, 0) X(keep_log, 0)    \
-                              X(copy_ms, 0) X(dead_node_ms, 800) X(restore_ms, 0) X(source, 0)
+                              X(copy_ms, 0) X(dead_node_ms, 800) X(restore_ms, 0) X(source, 0) \
+                                  X(upgrade_ms, 0) X(upgrade_fail_pm, 0) X(hold_ms, 3600000)
 
 // What can go wrong. `target` and `dur_ms` of the fault say
 // where and for how long; `r` is its private randomness.
@@ -45,7 +46,7 @@ inline constexpr int kMainstaySource = 1, kForeignSource = 2;
                   X(forget) X(shutdown) X(add_member) X(tags) X(power_cut) X(disk_full) X(replay_held) \
                       X(restore_data) X(db_demote) X(cut_link) X(link_slow) X(promote) X(promote_force)      \
                           X(promote_stopped) X(demote) X(demote_force) X(source_stop) X(source_crash)        \
-                              X(source_fork) X(source_follows)
+                              X(source_fork) X(source_follows) X(upgrade) X(undo_upgrade) X(finish_upgrade) X(failover_held)
 
 enum class FaultKind : uint8_t {
 #define X(n) n,
@@ -62,7 +63,7 @@ const char* ToString(FaultKind kind);
   X(freeze_sent)                                                                                             \
   X(frozen) X(acquire_sent) X(acquired) X(promoting) X(opened) X(sync_set) X(sync_settled) X(voters_changed) \
       X(stopping) X(released) X(fence_killed) X(renew_sent) X(lost_lock) X(copied) X(promote_begun)          \
-          X(demote_begun) X(site_sent) X(site_recorded) X(token_shown) X(rejoining)
+          X(demote_begun) X(site_sent) X(site_recorded) X(token_shown) X(rejoining) X(upgrading) X(upgraded) X(upgrade_recorded) X(swapping) X(linking) X(undoing)
 
 enum class Moment : uint8_t {
 #define X(n) n,

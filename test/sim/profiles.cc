@@ -1,10 +1,6 @@
-// Profiles: which clusters are drawn and what happens to them. `swarm` draws its own set of faults for each
-// run (a run that has everything hides what a run with three things shows); the others aim at one subject or
-// at one injected bug.
-#include <algorithm>
-
-#include "test/sim/plan.h"
-#include "test/sim/rng.h"
+// `swarm` draws its own set of faults for each run (a run that has everything hides what a run with three things
+// shows); the other profiles aim at one subject or at one injected bug.
+#include "test/sim/profiles.h"
 
 namespace mainstay::sim {
 namespace {
@@ -12,39 +8,8 @@ namespace {
 using K = FaultKind;
 using M = Moment;
 
-struct Weight {
-  K kind;
-  int weight;
-  // When given, every such fault strikes at that moment, hits that target (or else who reached the moment),
-  // and lasts that long.
-  Moment at = Moment::none;
-  int target = 0;
-  int lo_ms = 0, hi_ms = 0;
-  uint32_t r = 0;  // of the fault
-};
 // An isolation that leaves nothing: agents, databases and the store, in and out (World::BeginNet).
 constexpr uint32_t kWholly = (2 + 2 * 4 + 1 * 16) << 16;
-
-struct Profile {
-  const char* name;
-  int members_lo = 3, members_hi = 3;
-  int durability = 7;  // bits: 1 async, 2 guarded, 4 strict
-  int takeover = 3;    // bits: 1 quorum, 2 lease
-  int noise = 2;       // 0 none, 1 little, 2 drawn
-  int seconds_lo = 60, seconds_hi = 240;
-  int per_minute = 12;  // faults
-  int aimed_pm = 333;   // share of the faults aimed at a moment
-  bool swarm = false;   // each kind is left out of a run with probability 1/2
-  int fast_pm = 500;
-  int first_ms = 2000;  // no fault before
-  bool volatile_data = false;
-  int storage_pm = 0;    // share of the runs whose databases replay, recycle and copy as real ones do
-  int replay_ms = 8000;  // at most, from one checkpoint to the next
-  int gone_pm = 0;       // share of the runs in which the primary that is there at the end dies for good
-  int source = 0;        // Plan::source
-  std::vector<Weight> weights;
-  std::vector<Moment> moments;  // empty: all
-};
 
 const std::vector<Weight>& Everything() {
   static const std::vector<Weight> all = {
@@ -193,208 +158,37 @@ void AddSites(std::vector<Profile>& p) {
   add("foreign", kForeignSource, 20, 2000, Plus(Plus(Everything(), moves), {{K::promote_stopped, 15}, {K::promote_force, 5}, {K::demote_force, 10},
       {K::source_stop, 20}, {K::source_crash, 10}, {K::source_fork, 20}, {K::source_follows, 15}}));
 }
+
+// Major upgrades. One begins only while all members stream, so most faults wait for its steps.
+void AddUpgrades(std::vector<Profile>& p) {
+  const std::vector<M> moments = {M::stopping, M::upgrading, M::upgraded, M::upgraded, M::upgrade_recorded, M::upgrade_recorded, M::swapping, M::linking, M::undoing, M::opened, M::acquired};
+  const auto add = [&](const char* name, int members_lo, int requests, const std::vector<Weight>& faults) {
+    const std::vector<Weight> asked = {{K::upgrade, 6 * requests, M::none, kPrimaryTarget}, {K::undo_upgrade, 2 * requests, M::none, kPrimaryTarget}, {K::finish_upgrade, requests, M::none, kPrimaryTarget}};
+    p.push_back({.name = name, .members_lo = members_lo, .members_hi = 5, .seconds_hi = 150, .per_minute = 24, .aimed_pm = 750, .fast_pm = 800, .first_ms = 8000, .storage_pm = 300, .gone_pm = 200, .upgrades = true, .weights = Plus(asked, faults), .moments = moments});
+  };
+  add("upgrades", 1, 25, Plus(Everything(), {{K::shim_pause, 3}, {K::machine_pause, 3}, {K::power_cut, 5}, {K::restore_data, 2}}));
+  // The write that names the upgraded data is lost or late, or the record is.
+  add("commits", 1, 10, {{K::store_zombie, 12}, {K::store_mute, 12}, {K::cut_store, 8}, {K::delete_lock, 15}, {K::edit_lock, 4}, {K::node_death, 12}, {K::agent_crash, 8}, {K::crash_mid_step, 8},
+      {K::isolate, 12}, {K::shutdown, 4}, {K::fence, 2}, {K::engine_bad, 4}});
+  add("undos", 2, 10, {{K::failover_held, 25}, {K::failover_force, 12}, {K::node_death, 25}, {K::isolate, 10}, {K::crash_mid_step, 6}, {K::store_zombie, 6}, {K::wal_slow, 8}, {K::engine_bad, 6}, {K::delete_lock, 4}, {K::switchover, 4}});
+  // The lock is deleted while the only member that has opened upgraded data is away.
+  add("alone", 2, 5, {{K::node_death, 20, M::opened, 0, 10000, 30000}, {K::delete_lock, 25, M::none, kPrimaryTarget}});
+  p.back().durability = 1;
+  add("putback", 2, 8, {{K::restore_lock, 25}, {K::isolate, 15}, {K::node_death, 15}, {K::agent_crash, 8}, {K::delete_lock, 4}});
+}
 // clang-format on
 
 std::vector<Profile> Make() {
   std::vector<Profile> all;
-  for (const auto add : {AddGeneral, AddAimed, AddStorage, AddSites}) add(all);
+  for (const auto add : {AddGeneral, AddAimed, AddStorage, AddSites, AddUpgrades}) add(all);
   return all;
-}
-
-const std::vector<Profile>& All() {
-  static const std::vector<Profile> all = Make();
-  return all;
-}
-
-const Profile& Get(const std::string& name) {
-  for (const Profile& p : All())
-    if (name == p.name) return p;
-  return All().front();
-}
-
-int PickBit(Rng& r, int mask) {
-  for (;;) {
-    const int b = static_cast<int>(r.Below(3));
-    if (mask >> b & 1) return b;
-  }
-}
-
-int64_t Sometimes(Rng& r, int64_t chance_pm, int64_t lo, int64_t hi) {
-  return r.Chance(chance_pm) ? r.Between(lo, hi) : 0;
-}
-
-void DrawNoise(Rng& r, int noise, Plan* p) {
-  if (noise == 0) return;
-  const int64_t often = noise == 1 ? 200 : 500;
-  p->rate_ppm = Sometimes(r, 700, 1, 990);
-  p->msg_us = r.Between(200, r.Chance(200) ? 40000 : 2000);
-  p->msg_loss_pm = Sometimes(r, often, 1, 100);
-  p->msg_dup_pm = Sometimes(r, often, 1, 100);
-  p->msg_slow_pm = Sometimes(r, often, 1, 50);
-  p->store_us = r.Between(1000, r.Chance(200) ? 60000 : 6000);
-  p->store_lost_pm = Sometimes(r, often, 1, 60);
-  p->store_mute_pm = Sometimes(r, often, 1, 60);
-  p->store_zombie_pm = Sometimes(r, often, 1, 40);
-  p->store_409_pm = Sometimes(r, often / 2, 1, 20);
-  p->store_slow_pm = Sometimes(r, often, 1, 60);
-  p->watch_us = r.Between(1000, 100000);
-  p->watch_loss_pm = Sometimes(r, often, 10, 1000);
-  p->wal_us = r.Between(150, r.Chance(200) ? 20000 : 1500);
-  p->wal_slow_pm = Sometimes(r, often, 1, 40);
-  p->engine_fail_pm = Sometimes(r, often, 1, 60);
-  p->settle_us = r.Between(1000, 200000);
-  p->kill_us = r.Between(3000, 60000);
-  p->start_ms = r.Between(80, 700);
-  p->promote_us = r.Between(20000, 200000);
-}
-
-// What the disks do. Drawn apart, so that the rest of a run does not depend on it.
-void DrawStorage(uint64_t seed, const Profile& f, Plan* p) {
-  Rng r(seed, 79);
-  if (!r.Chance(f.storage_pm)) return;
-  p->copy_ms = r.Between(100, 8000);
-  if (!f.volatile_data) {
-    p->replay_ups = r.Between(400, f.replay_ms > 8000 ? 700 : 4000);
-    p->checkpoint = std::min<int64_t>(p->replay_ups * r.Between(f.replay_ms / 10, f.replay_ms) / 1000, 9000);
-    p->sees_end = r.Chance(500);
-    p->keep_log = Sometimes(r, 500, 500, 8000);
-  }
-  const K kinds[] = {K::power_cut, K::power_cut, K::disk_full, K::replay_held};
-  for (int64_t n = p->faults_ms * 2 / 60000; n > 0; n--) {
-    Fault x;
-    x.kind = kinds[r.Below(std::size(kinds))];
-    x.at_ms = static_cast<int32_t>(r.Between(f.first_ms, p->faults_ms));
-    x.dur_ms = static_cast<int32_t>(r.Between(1000, 30000));
-    x.r = static_cast<uint32_t>(r.Next());
-    x.target = static_cast<int8_t>(-1 - static_cast<int>(r.Below(4)));
-    if (x.target == kMomentTarget) x.target = static_cast<int8_t>(kPrimaryTarget);
-    p->faults.push_back(x);
-  }
-}
-
-void DrawCluster(Rng& r, const Profile& f, Plan* p) {
-  p->members = r.Between(f.members_lo, f.members_hi);
-  p->durability = PickBit(r, f.durability);
-  p->takeover = PickBit(r, f.takeover);
-  p->volatile_data = f.volatile_data;
-  p->sync_count = r.Chance(250) ? 2 : 1;
-  p->failsafe = r.Chance(600);
-  p->fast = r.Chance(f.fast_pm);
-  p->write_us = r.Between(20000, p->fast ? 120000 : 300000);
-  p->wal_timeout_ms = p->fast ? r.Between(1000, 3000) : r.Between(2000, 8000);
-  p->rewind_ms = r.Between(300, 2000);
-  p->clone_ms = r.Between(800, 6000);
-  p->initial = p->members > 2 && r.Chance(150) ? p->members - 1 : p->members;
-  p->no_failover = p->members > 2 && r.Chance(80) ? 1 << (p->members - 1) : 0;
-  // What only such a member still has would be waited for, for ever: people's work.
-  if (f.volatile_data) p->no_failover = 0;
-  p->sync_count = std::min(
-      p->sync_count, p->members - 1 - (p->no_failover != 0 ? 1 : 0));  // strict could never write otherwise
-  p->priority = r.Chance(200) ? 1 << r.Below(static_cast<uint32_t>(p->members)) : 0;
-  p->faults_ms = r.Between(f.seconds_lo, f.seconds_hi) * 1000;
-}
-
-int32_t DrawDuration(Rng& r, const Plan& p) {
-  const int64_t lease = p.fast ? 3000 : 10000;
-  switch (r.Below(4)) {
-    case 0:
-      return static_cast<int32_t>(r.Between(20, 500));
-    case 1:
-      return static_cast<int32_t>(r.Between(lease / 10, lease / 2));
-    case 2:
-      return static_cast<int32_t>(r.Between(lease / 2, lease * 2));
-    default:
-      return static_cast<int32_t>(r.Between(lease, lease * 4));
-  }
-}
-
-Fault DrawFault(Rng& r, const Profile& f, const std::vector<Weight>& weights, int total, const Plan& p) {
-  Fault x;
-  int w = static_cast<int>(r.Below(static_cast<uint32_t>(total)));
-  Weight chosen{};
-  for (const Weight& e : weights) {
-    chosen = e;
-    if ((w -= e.weight) < 0) break;
-  }
-  x.kind = chosen.kind;
-  x.at_ms = static_cast<int32_t>(r.Between(f.first_ms, p.faults_ms));
-  x.dur_ms = DrawDuration(r, p);
-  x.r = static_cast<uint32_t>(r.Next());
-  x.target = static_cast<int8_t>(r.Below(static_cast<uint32_t>(p.members)));
-  if (r.Chance(450)) x.target = static_cast<int8_t>(-1 - static_cast<int>(r.Below(4)));
-  if (r.Chance(f.aimed_pm)) {
-    x.trigger = f.moments.empty() ? static_cast<Moment>(1 + r.Below(kDrawnMoments - 1))
-                                  : f.moments[r.Below(static_cast<uint32_t>(f.moments.size()))];
-    x.delay_ms = r.Chance(500) ? static_cast<int32_t>(r.Below(5))
-                               : static_cast<int32_t>(r.Below(r.Chance(500) ? 100 : 1000));
-    if (r.Chance(500)) x.target = static_cast<int8_t>(kMomentTarget);
-  } else if (x.target == kMomentTarget) {
-    x.target = static_cast<int8_t>(kPrimaryTarget);
-  }
-  if (chosen.at != Moment::none) {
-    x.trigger = chosen.at;
-    x.target = static_cast<int8_t>(chosen.target != 0 ? chosen.target : kMomentTarget);
-    x.delay_ms = static_cast<int32_t>(r.Below(r.Chance(700) ? 8 : 100));
-  } else if (chosen.target != 0) {
-    x.trigger = Moment::none;
-    x.target = static_cast<int8_t>(chosen.target);
-  }
-  if (chosen.r != 0) x.r = chosen.r;
-  if (chosen.hi_ms > 0) x.dur_ms = static_cast<int32_t>(r.Between(chosen.lo_ms, chosen.hi_ms));
-  return x;
 }
 
 }  // namespace
 
-Plan MakePlan(uint64_t seed, const std::string& name) {
-  const Profile& f = Get(name);
-  Rng r(seed, 77);
-  Plan p;
-  p.seed = static_cast<int64_t>(seed);
-  p.profile = f.name;
-  DrawCluster(r, f, &p);
-  DrawNoise(r, f.noise == 2 ? static_cast<int>(r.Below(3)) : f.noise, &p);
-  Rng ends(seed, 78);
-  if (ends.Chance(f.gone_pm)) p.gone = 1 + static_cast<int64_t>(ends.Below(3));
-  if (seed % 4 == 0) p.dead_node_ms = 0;
-  if (seed % 17 == 16) p.restore_ms = 8000;  // the cluster begins with a restore, long enough to meet faults
-  std::vector<Weight> weights;
-  int total = 0;
-  for (const Weight& w : f.weights) {
-    if (f.swarm && r.Chance(500)) continue;
-    weights.push_back(w);
-    total += w.weight;
-  }
-  const int64_t count = total == 0 ? 0 : p.faults_ms * f.per_minute * r.Between(4, 16) / 10 / 60000;
-  for (int64_t i = 0; i < count; i++) p.faults.push_back(DrawFault(r, f, weights, total, p));
-  for (int64_t m = p.initial; m < p.members; m++) {
-    Fault x;
-    x.kind = K::add_member;
-    x.target = static_cast<int8_t>(m);
-    x.at_ms = static_cast<int32_t>(r.Between(5000, p.faults_ms));
-    p.faults.push_back(x);
-  }
-  DrawStorage(seed, f, &p);
-  p.source = f.source;
-  for (Fault& x : p.faults) {
-    if (p.source == kMainstaySource) x.site = static_cast<int>(ends.Below(2));
-    if (p.source == kForeignSource) x.site = x.kind < K::source_stop ? 1 : 0;
-  }
-  std::stable_sort(p.faults.begin(), p.faults.end(),
-                   [](const Fault& a, const Fault& b) { return a.at_ms < b.at_ms; });
-  return p;
-}
-
-std::vector<std::string> ProfileNames() {
-  std::vector<std::string> out;
-  for (const Profile& p : All()) out.emplace_back(p.name);
-  return out;
-}
-
-bool HasProfile(const std::string& name) {
-  for (const Profile& p : All())
-    if (name == p.name) return true;
-  return false;
+const std::vector<Profile>& AllProfiles() {
+  static const std::vector<Profile> all = Make();
+  return all;
 }
 
 }  // namespace mainstay::sim

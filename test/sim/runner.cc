@@ -149,6 +149,9 @@ void Totals::Add(const Outcome& o) {
   given_back += o.stats.given_back;
   superseded += o.stats.superseded;
   rejoined += o.stats.rejoined;
+  upgraded += o.stats.upgraded;
+  linked += o.stats.linked;
+  undone += o.stats.undone;
   sim_hours += static_cast<double>(o.stats.sim_ns) / 3.6e12;
   converge_max = std::max(converge_max, static_cast<double>(o.stats.converge_ns) / 1e9);
 }

@@ -57,6 +57,20 @@ TEST(Simulation, TwoSites) {
   EXPECT_GT(totals.rejoined, 5U);
 }
 
+TEST(Simulation, MajorUpgrades) {
+  const char* const kProfiles[] = {"upgrades", "commits", "undos", "alone", "putback"};
+  Totals totals;
+  for (uint64_t seed = 1; totals.steps < 700000; seed++) {
+    const Plan plan = MakePlan(seed, kProfiles[seed % std::size(kProfiles)]);
+    const Outcome o = RunPlan(plan);
+    totals.Add(o);
+    ASSERT_EQ(o.violation.invariant, "") << Describe(plan, o);
+  }
+  EXPECT_GT(totals.upgraded, 60U);
+  EXPECT_GT(totals.linked, 40U);
+  EXPECT_GT(totals.undone, 10U);
+}
+
 TEST(Simulation, SameSeedSameTrace) {
   uint64_t last = 0;
   for (uint64_t seed = 1; seed <= 20; seed++) {
@@ -113,7 +127,10 @@ TEST(Simulation, RealStorageOnceWentWrong) {
   const std::pair<const char*, uint64_t> kSeeds[] = {
       {"swarm", 70000571},  // the lock was deleted during a long promotion: the new term had no beginning
       {"swarm", 70000411},
-      {"restore", 8201},  // an agent resumed an old record's term under the deadline of a later one
+      {"restore", 8201},   // an agent resumed an old record's term under the deadline of a later one
+      {"records", 10355},  // the lock was recreated as a promotion ended: the term never got its base
+      {"commits", 1049},   // the lock was recreated before an undo had opened, and then nobody could lead
+      {"commits", 2230},   // the same after a resumption whose answer was lost
   };
   for (const auto& [profile, seed] : kSeeds) {
     const Plan plan = MakePlan(seed, profile);

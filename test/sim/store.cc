@@ -121,6 +121,7 @@ void World::Commit(int m, std::shared_ptr<const Record> record) {
   const bool acquired =
       !r.release.released && (before == nullptr || before->epoch != r.epoch || before->holder != r.holder);
   if (other_ != nullptr) NoteSite(m, before.get());
+  NoteUpgrade(m);
   if (acquired) {
     stats_.acquired++;
     CheckTurns();
@@ -138,6 +139,8 @@ void World::Commit(int m, std::shared_ptr<const Record> record) {
   }
   if (before != nullptr && (before->voters != r.voters || before->freeze != r.freeze))
     Reached(Moment::voters_changed, m);
+  // A release shows that the permission had never lapsed, so nobody else can have one (R5).
+  if (r.release.released && late_by_ == m) late_by_ = -1;
   if (r.release.released && (before == nullptr || !before->release.released)) Reached(Moment::released, m);
   if (r.durability == election::Durability::kAsync && info.known && info.durability != r.durability)
     heads_.clear();
@@ -169,6 +172,7 @@ void World::DeleteLock() {
   if (!present_) return;
   Trace(-1, "WORLD the lock is deleted");
   present_ = damaged_ = false;
+  upgrades_.turn.record_lost = true;
   NotifyWatchers();
 }
 
@@ -196,7 +200,7 @@ void World::EditLock(uint32_t r) {
   if (election::Decode(d).record.has_value())
     return Fail("codec", "an edit by hand was not seen: " + d.state);
   Trace(-1, "WORLD the lock is edited by hand");
-  damaged_ = true;
+  damaged_ = upgrades_.turn.record_lost = true;
   version_ = ++next_version_;
   NotifyWatchers();
 }
@@ -211,6 +215,7 @@ void World::RestoreLock(uint32_t r) {
   for (size_t e = 0; e < epochs_.size(); e++)
     if (epochs_[e].known || epochs_[e].owner >= 0) restored_ = std::max(restored_, static_cast<Epoch>(e) + 1);
   floor_ = std::max(floor_, restored_);
+  upgrades_.turn.record_lost = true;
   record_ = past_[past_.size() - 2 - r % std::min<size_t>(past_.size() - 1, 6)];
   damaged_ = false;
   version_ = ++next_version_;

@@ -9,9 +9,10 @@ namespace mainstay::sim {
 using election::DbState;
 using election::Verdict;
 
-static const char* const kOps[] = {"found",         "follow",        "freeze",    "promote",    "reopen",
-                                   "set-sync",      "stop",          "kill",      "checkpoint", "remember",
-                                   "lead-standbys", "follow-source", "ask-source"};
+static const char* const kOps[] = {"found",      "follow",   "freeze",        "promote",
+                                   "reopen",     "set-sync", "stop",          "kill",
+                                   "checkpoint", "remember", "lead-standbys", "follow-source",
+                                   "ask-source", "upgrade",  "swap-upgraded"};
 
 // The members of the second site have capitals.
 void World::Trace(int m, const char* format, ...) {
@@ -124,6 +125,14 @@ void World::PrintStates(FILE* out) const {
     std::fprintf(out, "  no record\n");
   }
   for (int m = 0; m < plan_.members; m++) std::fprintf(out, "  %s\n", StateText(m).c_str());
+  if (plan_.upgrade_ms > 0 && record_ != nullptr) {
+    const election::Upgrade& u = record_->upgrade;
+    std::string data;
+    for (const Node& n : nodes_) data += " " + n.name + "=s" + std::to_string(n.db.system);
+    std::fprintf(out, "  upgrade: %s id=%s former=%s since=%lld held=%s | data%s\n", ToString(u.step),
+                 record_->cluster_id.c_str(), u.former_id.c_str(), static_cast<long long>(u.since),
+                 u.held.c_str(), data.c_str());
+  }
   if (other_ != nullptr && record_ != nullptr) {
     const election::Site& s = record_->site;
     std::fprintf(out,
@@ -160,6 +169,11 @@ election::DbReport World::Report(int m) {
     r.to_replay = ToReplay(m);
     r.offset = d.recovering ? d.replayed : d.told != 0 ? d.told : d.log.end;
     r.timeline = static_cast<uint32_t>(logs_.Number(d.log));
+  }
+  if (plan_.upgrade_ms > 0) {
+    r.programs = {upgrades_.next - 1, upgrades_.next};
+    r.major = upgrades_.Major(d.system);
+    if (d.upgraded != 0) r.upgraded_id = "s" + std::to_string(d.upgraded);
   }
   r.source = n.source;
   r.source.streaming = d.Linked();

@@ -13,6 +13,7 @@
 //             and epochs
 //   networks  cut one way or both
 //   sites     in some profiles the cluster has a source: a second cluster, or a plain server (sites.h)
+//   upgrades  in some profiles the members have the programs of two major versions (upgrade.cc)
 //   faults    drawn from the seed; a third waits for a critical moment, such as a freeze or a promotion.
 //             Administrators use all verbs
 #include "test/sim/world.h"

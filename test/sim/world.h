@@ -25,6 +25,7 @@
 #include "test/sim/plan.h"
 #include "test/sim/rng.h"
 #include "test/sim/sites.h"
+#include "test/sim/upgrade.h"
 
 namespace mainstay::sim {
 
@@ -44,6 +45,8 @@ struct Stats {
   // Between two sites: promotions with proof and with a flag, tokens given back, sites that closed by themselves,
   // rewinds and clones from the source.
   uint64_t proven = 0, flagged = 0, given_back = 0, superseded = 0, rejoined = 0;
+  // Major upgrades that were recorded, replicas that linked their own files, held members that took over.
+  uint64_t upgraded = 0, linked = 0, undone = 0;
   int64_t sim_ns = 0;
   int64_t converge_ns = 0;
   uint64_t hash = 1469598103934665603u;
@@ -169,6 +172,16 @@ class World {
   void StopForeign(bool clean);
   void BeginForeign(const Fault& f);
   void PutForeignRight();
+  // ---- upgrade.cc ----
+  void DoUpgrade(int m);
+  void DoSwapUpgraded(int m);
+  void FollowOtherVersion(int m);
+  void ReplaceData(int m, const Database& leader);
+  void NoteUpgrade(int m);
+  bool MayOpenOtherData(int m) const;
+  void CheckVersionOpens(int m);
+  void BeginUpgradeRequest(const Fault& f);
+  void PutUpgradeRight();
   // ---- shim.cc ----
   bool EngineArmed(int m);
   void ShimArm(int m, int64_t until_local, Epoch epoch);
@@ -298,6 +311,7 @@ class World {
   bool loss_accepted_ = false;  // by `demote`, since the last opening
   Log acked_;                   // by the database that was opened last
   Log kept_;                    // of that, what the site had when it began to follow (X3)
+  Upgrades upgrades_;
   // the store
   bool present_ = false, damaged_ = false;
   std::shared_ptr<const Record> record_;

@@ -49,6 +49,17 @@ class RecordMaker {
     m.no_failover = Coin();
     return m;
   }
+  Upgrade MakeUpgrade() {
+    Upgrade u;
+    u.step = static_cast<Upgrade::Step>(Int(1, 4));
+    u.from = static_cast<int32_t>(Int(0, 255));
+    u.to = static_cast<int32_t>(Int(0, 255));
+    u.former_id = Text(20);
+    u.since = Big();
+    u.end = MakePosition().offset;
+    u.held = Coin() ? MakeName() : "";
+    return u;
+  }
   Record Make() {
     Record r;
     r.cluster = Text(40);
@@ -82,6 +93,7 @@ class RecordMaker {
     for (int64_t n = Int(0, kMaxHistory); n > 0; --n) {
       r.history.push_back({Big(), MakeName(), Text(60), Int(INT64_MIN, INT64_MAX)});
     }
+    if (Coin()) r.upgrade = MakeUpgrade();
     return r;
   }
 

@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "lib/election/persistent_state.h"
 #include "lib/election/record.h"
@@ -96,6 +98,49 @@ TEST(ReleasedFormats, OnlyAClusterThatFollowsHasFormat2) {
     std::string problem;
     EXPECT_EQ(Decode(document).record, record) << Decode(document).problem;
     EXPECT_EQ(DecodePersistentState(saved, &problem), state) << problem;
+  }
+}
+
+// A released agent would drop the hold, and with it the way back.
+TEST(ReleasedFormats, AnUpgradeHasFormat2WhileAMemberIsHeld) {
+  using enum Upgrade::Step;
+  Record record;
+  record.cluster = "pg";
+  record.lease = std::chrono::seconds(10);
+  PersistentState state;
+  for (const Upgrade& upgrade :
+       {Upgrade{}, Upgrade{kBegun, 15, 18, "", 0, 0, ""}, Upgrade{kDone, 15, 18, "73", 3, 900, "b"},
+        Upgrade{kUndoing, 15, 18, "73", 3, 900, "b"}, Upgrade{kDone, 15, 18, "73", 3, 900, ""},
+        Upgrade{kUndone, 15, 18, "74", 4, 900, ""}}) {
+    record.upgrade = state.upgrade = upgrade;
+    const Document document = Encode(record, 1'790'000'000'000, 1'790'000'000'000);
+    const std::string saved = EncodePersistentState(state);
+    for (const std::string& text : {document.state, saved}) {
+      EXPECT_EQ(text.substr(0, 7), upgrade.held.empty() ? R"({"v":1,)" : R"({"v":2,)");
+      EXPECT_EQ(text.find("upgrade") == std::string::npos, upgrade == Upgrade{}) << text;
+    }
+    std::string problem;
+    EXPECT_EQ(Decode(document).record, record) << Decode(document).problem;
+    EXPECT_EQ(DecodePersistentState(saved, &problem), state) << problem;
+  }
+}
+
+TEST(ReleasedFormats, ADamagedUpgradeIsRefused) {
+  PersistentState state;
+  state.upgrade = {Upgrade::Step::kDone, 15, 18, "73", 3, 900, "b"};
+  const std::string saved = EncodePersistentState(state);
+  EXPECT_TRUE(saved.ends_with(
+      R"("upgrade":{"step":"done","from":15,"to":18,"former_id":"73","since":3,"end":900,"held":"b"}})"
+      "\n"))
+      << saved;
+  const std::pair<std::string, std::string> edits[] = {
+      {R"("done")", R"("none")"}, {":15,", ":256,"},    {":18,", ":-1,"}, {R"("73")", "73"}, {":3,", ":-3,"},
+      {R"("end":900,)", ""},      {R"("b")", R"("B!")"}};
+  for (const auto& [good, bad] : edits) {
+    std::string text = saved, problem;
+    text.replace(text.rfind(good), good.size(), bad);
+    EXPECT_EQ(DecodePersistentState(text, &problem), std::nullopt) << text;
+    EXPECT_NE(problem.find("(upgrade)"), std::string::npos) << problem;
   }
 }
 
