@@ -83,6 +83,8 @@ void World::FollowOtherVersion(int m) {
   const auto it = upgrades_.made.find(leader.system);
   e.links = it != upgrades_.made.end() && !d.broken && logs_.Contains(d.log, it->second.end) &&
             logs_.Contains(it->second.end, d.log) && HasLogFrom(e.leader, it->second.first.end);
+  // If this is interrupted, the core may find the linked data beside the former ones, and swap them.
+  if (e.links && eng_.Chance(500)) d.upgraded = leader.system;
   e.file = KeepOlder(m);
   e.goal.branch = -1;
   e.stage = 1;
