@@ -148,6 +148,21 @@ std::optional<Position> CleanEnd(const State& s, const EngineDone& e, const Engi
   return Position{s.memory.lineage, e.offset, e.timeline};
 }
 
+void Followed(Context& c, const EngineRequest& op) {
+  State& s = c.s;
+  // The database was started (or cloned), so the last probe is out of date. Without this update the
+  // follow row would fire again at once, forever.
+  if (s.db.state != DbState::kRunning) s.db.state = DbState::kStarting;
+  s.db.empty = s.db.unopened = false;
+  if (op.former_data) s.db.system_id = op.memory.cluster_id;
+  // An in-memory engine reports success only once it streams. Record that now: the primary may be gone
+  // before the next probe.
+  if (c.set().volatile_data && Present(s) && op.epoch == s.view->epoch && !s.frozen && !s.memory.detached) {
+    s.memory.lineage = op.epoch;
+    s.memory.rolled_back = false;
+  }
+}
+
 void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
   State& s = c.s;
   s.engine_failures = 0;
@@ -160,18 +175,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
       s.db.offset = e.offset;
       break;
     case EngineOp::kFollow:
-      // The database was started (or cloned), so the last probe is out of date. Without this update the
-      // follow row would fire again at once, forever.
-      if (s.db.state != DbState::kRunning) s.db.state = DbState::kStarting;
-      s.db.empty = s.db.unopened = false;
-      if (op.former_data) s.db.system_id = op.memory.cluster_id;
-      // An in-memory engine reports success only once it streams. Record that now: the primary may be gone
-      // before the next probe.
-      if (c.set().volatile_data && Present(s) && op.epoch == s.view->epoch && !s.frozen &&
-          !s.memory.detached) {
-        s.memory.lineage = op.epoch;
-        s.memory.rolled_back = false;
-      }
+      Followed(c, op);
       break;
     case EngineOp::kFreeze:
       Frozen(c, e, op);
