@@ -2,7 +2,7 @@
 
 #include "absl/strings/string_view.h"
 #include "lib/backup/postgres/catalog.h"
-#include "lib/backup/postgres/wal_histories.h"
+#include "lib/backup/postgres/upgraded_archives.h"
 
 namespace mainstay::agent {
 namespace {
@@ -63,7 +63,7 @@ std::shared_ptr<const rpc::ArchiveView> MakeArchiveView(const Config& config,
   out->new_tablespaces = backups.new_tablespaces;
   if (!known.gap.empty()) {
     out->gap = known.gap;
-    out->gap_by_restore = known.gap == backup::kBeganByRestore;
+    out->gap_by_restore = backup::IsIntendedGap(known.gap);
     out->gap_from_ms = known.gap_from_ms;
     out->gap_to_ms = known.gap_to_ms;
   }

@@ -33,6 +33,12 @@ absl::Status DumpSchedule::PollStorage() {
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::string system_id,
       engine::postgres::DataDir(config().postgresql.data_dir, config().name).SystemId());
+  // After a major upgrade the new data need a dump of their own, which is neither lost nor overdue yet.
+  if (const std::string before = std::exchange(system_id_, system_id);
+      !before.empty() && before != system_id) {
+    newest_.clear();
+    known_.since_ms = UnixMillis();
+  }
   MAINSTAY_ASSIGN_OR_RETURN(const backup::NewestDump found,
                             backup::FindNewestDump(storage, config().cluster, system_id, newest_));
   lost_ = found.lost;
@@ -79,7 +85,9 @@ void DumpSchedule::RunOnce() {
   if (known_.since_ms == 0) known_.since_ms = UnixMillis();
   known_.interval = config().backup.dump_interval;
   if (const auto end = worker().Ended()) End(*end);
-  if (BootClock().Now() >= next_check_) {
+  const bool other_data = listed_ && look_problem_.empty() && !now->database.system_id.empty() &&
+                          now->database.system_id != system_id_;
+  if (BootClock().Now() >= next_check_ || other_data) {
     const absl::Status looked = PollStorage();
     if (absl::IsCancelled(looked)) return;
     look_problem_ = std::string(looked.message());

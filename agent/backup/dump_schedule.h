@@ -36,6 +36,7 @@ class DumpSchedule : public ScheduledJob {
   std::string newest_;   // the id of the newest dump that was seen
   std::string lost_;     // what that dump or a later one lacks; "": nothing
   std::string look_problem_;
+  std::string system_id_;  // of the data at the last look
 
   mutable std::mutex mutex_;  // guards `view_`
   std::shared_ptr<const rpc::DumpView> view_;

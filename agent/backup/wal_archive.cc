@@ -14,9 +14,11 @@
 #include "absl/strings/str_cat.h"
 #include "agent/backup/worker_job.h"
 #include "agent/runtime/base/background_thread.h"
+#include "lib/backup/postgres/last_wal.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
 #include "lib/backup/postgres/stopped_primary.h"
 #include "lib/backup/postgres/unarchived_wal.h"
+#include "lib/base/backoff.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
@@ -78,6 +80,12 @@ std::optional<SlotCopy> FindSlotCopy(const std::string& data_dir) {
   return out;
 }
 
+// The database has its role, with the data that the record names.
+bool Serves(const rpc::StatusView& view) {
+  const rpc::DatabaseView& db = view.database;
+  return (db.writable || !db.streaming_from.empty()) && !db.former_data;
+}
+
 }  // namespace
 
 struct WalArchive::Shared : BackgroundThread {
@@ -96,6 +104,8 @@ struct WalArchive::Shared : BackgroundThread {
   void RunOnce();
   absl::Status StoreRest();
   void DropSlots();
+  void NoteData(const rpc::StatusView& view);
+  void FinishFormerArchives();
   void KeepUnarchivedWal(const rpc::StatusView& view);
 
   Config config;  // changed by the background thread with `mutex` held
@@ -111,6 +121,9 @@ struct WalArchive::Shared : BackgroundThread {
   bool moved = false;  // a reload has changed backup.url, and nothing was stored there yet
   bool was_standby = false;
   MonoTime next_keep_check;
+  std::string former_system_id;
+  bool last_wal_possible = true;  // backup::LastWalDirs may find some
+  Backoff last_wal_retry{std::chrono::seconds(1), std::chrono::minutes(1)};
   struct RetainedWal {
     std::string slot;
     ino_t folder = 0;
@@ -122,6 +135,7 @@ struct WalArchive::Shared : BackgroundThread {
   std::mutex mutex;  // guards what follows
   std::unique_ptr<store::ObjectStore> store;
   std::optional<Config> next_config;
+  std::string system_id;     // of the data that `archiver` is for
   bool interrupted = false;  // `store` was, for `next_config`
   std::unique_ptr<backup::WalArchiver> archiver;
   std::unique_ptr<backup::PostgresPrimary> leader;  // while WAL is copied from it
@@ -159,6 +173,7 @@ absl::Status WalArchive::Shared::OpenStore() {
   if (!opened.ok()) return opened.status();
   store = *std::move(opened);
   backup::WalArchiver::Options options = ArchiverOptions(config);
+  options.former_system_id = former_system_id;
   if (moved) options.away = Duration::zero();  // an empty directory is no volume that is not mounted
   archiver = std::make_unique<backup::WalArchiver>(std::move(options), &primary, store.get());
   return absl::OkStatus();
@@ -190,6 +205,35 @@ absl::Status WalArchive::Shared::StoreRest() {
         {{"until", engine::postgres::FormatLsn(end.stored)}});
   }
   return absl::OkStatus();
+}
+
+// What an archiver knows is of the data that it began with.
+void WalArchive::Shared::NoteData(const rpc::StatusView& view) {
+  const std::lock_guard<std::mutex> lock(mutex);
+  if (view.database.system_id == system_id && view.last_upgrade.former_id == former_system_id) return;
+  system_id = view.database.system_id;
+  former_system_id = view.last_upgrade.former_id;
+  Close();
+  next_upload = MonoTime();
+  last_wal_possible = true;
+}
+
+// The status is read after the directories, so it is from after the stop that they were made at.
+void WalArchive::Shared::FinishFormerArchives() {
+  if (!last_wal_possible || config.backup.url.empty() || !last_wal_retry.Due(BootClock().Now())) return;
+  const std::vector<std::string> dirs = backup::LastWalDirs(config.postgresql.data_dir);
+  const auto view = look();
+  if (!Serves(*view)) return;
+  absl::Status status = dirs.empty() ? absl::OkStatus() : OpenStore();
+  for (size_t i = 0; status.ok() && i < dirs.size(); ++i)
+    status = backup::FinishArchive(dirs[i], view->database.system_id, ArchiverOptions(config), store.get());
+  // An attempt that fails may be over between two looks at the status.
+  last_wal_possible = !status.ok() || view->upgrade.has_value();
+  if (status.ok()) return last_wal_retry.Reset();
+  last_wal_retry.Failed(BootClock().Now());
+  if (absl::IsCancelled(status)) return;
+  Log(mainstay::LogLevel::kError, "backup",
+      "the last WAL of the former data could not be archived; the agent will retry", {{"error", status}});
 }
 
 void WalArchive::Shared::RunOnce() {
@@ -258,12 +302,14 @@ void WalArchive::Shared::Run() {
   for (Duration pause = kLeaderCheckInterval; Pause(pause);) {
     TakeConfig();
     if (ending) return rest_stored.set_value(StoreRest());
+    FinishFormerArchives();
     const auto view = look();
-    if (!view->database.writable) {
+    if (Serves(*view)) NoteData(*view);
+    if (!view->database.writable || view->database.former_data) {
       next_upload = MonoTime();
       pause = kLeaderCheckInterval;
       // pg_rewind may be running, and it fails if files appear or vanish.
-      if (view->database.streaming_from.empty()) continue;
+      if (!Serves(*view)) continue;
       if (!std::exchange(was_standby, true)) {
         const std::lock_guard<std::mutex> lock(mutex);
         Close();  // what it knows is of an earlier term
@@ -328,8 +374,10 @@ void WalArchive::CheckSoon() {
 }
 
 backup::ArchiveStatus WalArchive::status() const {
-  if (!shared_->look()->database.writable) return {};
+  const auto view = shared_->look();
+  if (!view->database.writable) return {};
   const std::lock_guard<std::mutex> lock(shared_->mutex);
+  if (shared_->system_id != view->database.system_id) return {};
   if (shared_->interrupted) return {};  // what the archiver knows is of another storage
   return shared_->archiver == nullptr ? shared_->unopened : shared_->archiver->status();
 }

@@ -61,14 +61,11 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
     case rpc::AdminVerb::kFinishUpgrade:
       return BeginUpgradeVerb(command, std::move(asked));
     case rpc::AdminVerb::kRestart:
-      BeginTask(command, EngineTask::kRestart);
-      return;
+      return BeginTask(command, EngineTask::kRestart);
     case rpc::AdminVerb::kReload:
-      BeginTask(command, EngineTask::kReload);
-      return;
+      return BeginTask(command, EngineTask::kReload);
     case rpc::AdminVerb::kReinit:
-      BeginTask(command, EngineTask::kReinit);
-      return;
+      return BeginTask(command, EngineTask::kReinit);
     case rpc::AdminVerb::kRestoreData:
       return BeginRestore(command);
     case rpc::AdminVerb::kBackup:

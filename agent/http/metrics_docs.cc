@@ -28,6 +28,8 @@ rpc::StatusView Sample() {
   v.database.replay_offset = 1;
   v.decisions.push_back({.row = "data.loss", .unix_ms = UnixMillis()});
   v.source.emplace();
+  v.member = v.leader = "a";
+  v.upgrade = {.state = rpc::UpgradeState::kHolding};
   v.archive = std::make_shared<rpc::ArchiveView>();
   v.dumps = std::make_shared<rpc::DumpView>();
   return v;

@@ -4,13 +4,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/runtime/base/resource_warnings.h"
+#include "lib/backup/postgres/last_wal.h"
 #include "lib/base/file.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/held_wal.h"
 #include "lib/engine/postgres/datadir/wal_volume.h"
 
 namespace mainstay::agent {
 namespace {
+
+constexpr int64_t kLastWalPatienceMs = 120'000;
 
 std::vector<std::string> WalWarnings(const std::string& data_dir, const std::string& wal_dir,
                                      const std::string& self, const std::vector<std::string>& others) {
@@ -26,6 +30,14 @@ std::vector<std::string> WalWarnings(const std::string& data_dir, const std::str
   if (!wal_dir.empty() && engine::postgres::HasWalElsewhere(data_dir, wal_dir)) {
     out.push_back(absl::StrCat("pg_wal is not in postgresql.wal_dir (", wal_dir, "). Run `mainstay reinit ",
                                self, "` while this member is a replica: the new copy has its WAL there."));
+  }
+  for (const std::string& dir : backup::LastWalDirs(data_dir)) {
+    if (UnixMillis() - backup::LastWalTime(dir) < kLastWalPatienceMs) continue;
+    out.push_back(
+        absl::StrCat("The last WAL from before a major upgrade or its undoing is not archived yet, so the "
+                     "last writes before it cannot be restored. The agent retries while the database serves, "
+                     "and its log has the error. To give them up, delete ",
+                     dir, "."));
   }
   // A running restore holds this lock.
   if (const std::string copy = engine::postgres::DataDir(data_dir, self).Earlier();

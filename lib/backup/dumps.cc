@@ -184,21 +184,23 @@ absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const
   return out;
 }
 
-std::vector<DumpInfo> OwnDumps(const std::vector<DumpInfo>& all, const std::string& system_id) {
-  const auto other = [&](const DumpInfo& d) { return !d.system_id.empty() && d.system_id != system_id; };
+std::vector<DumpInfo> OwnDumps(const std::vector<DumpInfo>& all, const std::vector<std::string>& system_ids) {
+  const auto own = [&](const DumpInfo& d) {
+    return std::find(system_ids.begin(), system_ids.end(), d.system_id) != system_ids.end();
+  };
+  const auto other = [&](const DumpInfo& d) { return !d.system_id.empty() && !own(d); };
   if (std::none_of(all.begin(), all.end(), other)) return all;
   std::vector<DumpInfo> out;  // dumps without an identifier may be another cluster's
-  std::copy_if(all.begin(), all.end(), std::back_inserter(out),
-               [&](const DumpInfo& d) { return d.system_id == system_id; });
+  std::copy_if(all.begin(), all.end(), std::back_inserter(out), own);
   return out;
 }
 
-absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster, const std::string& system_id,
-                         size_t keep, int64_t now_ms) {
+absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster,
+                         const std::vector<std::string>& system_ids, size_t keep, int64_t now_ms) {
   std::map<std::string, std::string> damaged;
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<DumpInfo> everybodys,
                             ReadDumps(store, cluster, PartUntil(), &damaged));
-  const std::vector<DumpInfo> complete = OwnDumps(everybodys, system_id);
+  const std::vector<DumpInfo> complete = OwnDumps(everybodys, system_ids);
   std::set<std::string> done;
   for (const DumpInfo& dump : everybodys) done.insert(dump.id);
   for (const auto& [id, why] : damaged)

@@ -54,13 +54,14 @@ absl::StatusOr<std::vector<DumpInfo>> ReadDumps(store::ObjectStore* store, const
                                                 MonoTime deadline,
                                                 std::map<std::string, std::string>* damaged = nullptr);
 
-// The dumps of the cluster with that system identifier: other clusters may write to the same place.
-std::vector<DumpInfo> OwnDumps(const std::vector<DumpInfo>& all, const std::string& system_id);
+// The dumps of the cluster with these system identifiers, of which each major upgrade adds one. Other clusters
+// may write to the same place.
+std::vector<DumpInfo> OwnDumps(const std::vector<DumpInfo>& all, const std::vector<std::string>& system_ids);
 
 // Deletes all but the newest `keep` complete dumps of that cluster, and incomplete dumps older than a day.
 // Touches only objects that Mainstay named.
-absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster, const std::string& system_id,
-                         size_t keep, int64_t now_ms);
+absl::Status ExpireDumps(store::ObjectStore* store, const std::string& cluster,
+                         const std::vector<std::string>& system_ids, size_t keep, int64_t now_ms);
 
 // Creates `dir` and writes the dump's files into it, decompressed. Never overwrites a file.
 absl::Status FetchDump(store::ObjectStore* store, const std::string& cluster, const DumpInfo& dump,

@@ -63,6 +63,15 @@ std::string FormerKeyLine(const backup::Listing& listing, const backup::ArchiveE
                       " may need a former key.\n");
 }
 
+std::string OtherVersionLine(const backup::Catalog& catalog, const backup::ArchiveEntry& entry) {
+  const backup::ArchiveInfo& last = catalog.archives.back().info;
+  if (entry.backups.empty() || last.former_system_id.empty() || entry.info.system_id == last.system_id)
+    return "";
+  return absl::StrCat("Archive ", entry.info.id, " is of PostgreSQL ",
+                      entry.backups.back().server_version / 10000,
+                      ": restore it with that version, and not in place.\n");
+}
+
 // If several clusters wrote to this storage, lists the last archive of each.
 std::string OtherClusters(const backup::Catalog& catalog) {
   const std::vector<size_t> last = backup::LastArchives(catalog);
@@ -115,7 +124,8 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
     for (const backup::BackupInfo& b : entry.backups)
       table.Add({b.id, FormatUtcSeconds(b.ended_ms), Bytes(b.bytes()), Bytes(b.stored_bytes()), b.builds_on,
                  entry.info.id});
-    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1), FormerKeyLine(listing, entry));
+    absl::StrAppend(&ranges, Restorable(entry, catalog->archives.size() > 1),
+                    OtherVersionLine(*catalog, entry), FormerKeyLine(listing, entry));
     if (!entry.backups.empty())
       ranges += LeftOutLines(entry.backups.back().id, entry.backups.back().left_out);
   }

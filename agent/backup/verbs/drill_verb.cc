@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/archive_access.h"
 #include "agent/backup/verbs/backup_user.h"
+#include "agent/backup/verbs/dump_verbs.h"
 #include "agent/backup/verbs/private_shim.h"
 #include "agent/backup/verbs/redis_drill.h"
 #include "agent/backup/verbs/restore_verb.h"
@@ -16,7 +17,6 @@
 #include "agent/ctl/output_format.h"
 #include "agent/ctl/progress.h"
 #include "agent/ctl/table.h"
-#include "lib/backup/dumps.h"
 #include "lib/backup/postgres/server/drill.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
@@ -191,8 +191,7 @@ int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program&
   if (!IsMachineReadable(common))
     *program.out << DescribeDrill(result) << "\n" << LeftOutLines(result.dump, drill.dump_left_out());
   if (flags.keep == 0 || !flags.with_dump) return kExitOk;
-  const absl::Status expired =
-      backup::ExpireDumps(archive->store.get(), archive->cluster, result.system_id, flags.keep, UnixMillis());
+  const absl::Status expired = ExpireOwnDumps(*archive, result.system_id, flags.keep);
   return expired.ok() ? kExitOk : FailVerb(kVerb, expired, program);
 }
 

@@ -10,6 +10,7 @@
 #include "agent/ctl/table.h"
 #include "lib/backup/postgres/dump_names.h"
 #include "lib/backup/postgres/server/make_dump.h"
+#include "lib/backup/postgres/upgraded_archives.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -72,7 +73,13 @@ absl::Status DumpAndExpire(const Archive& archive, const DumpSource& source,
                  << LeftOutLines(made->id, made->left_out);
   }
   if (!make.shortfall().ok() || keep == 0) return make.shortfall();
-  return backup::ExpireDumps(archive.store.get(), archive.cluster, made->system_id, keep, UnixMillis());
+  return ExpireOwnDumps(archive, made->system_id, keep);
+}
+
+absl::Status ExpireOwnDumps(const Archive& archive, const std::string& system_id, uint32_t keep) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> ids,
+                            backup::ReadSystemIds(archive.store.get(), archive.cluster, system_id));
+  return backup::ExpireDumps(archive.store.get(), archive.cluster, ids, keep, UnixMillis());
 }
 
 int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program) {
@@ -99,8 +106,8 @@ int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program&
   const absl::StatusOr<std::vector<backup::DumpInfo>> dumps =
       backup::ReadDumps(archive->store.get(), archive->cluster, BootClock().Now() + kListPatience);
   if (!dumps.ok()) return FailVerb(verb, dumps.status(), program);
-  const auto dump = std::find_if(dumps->rbegin(), dumps->rend(),
-                                 [&](const auto& d) { return flags.backup.empty() || d.id == flags.backup; });
+  auto dump = std::find_if(dumps->rbegin(), dumps->rend(),
+                           [&](const auto& d) { return flags.backup.empty() || d.id == flags.backup; });
   if (dump == dumps->rend()) {
     const std::string which = flags.backup.empty() ? "" : " " + flags.backup;
     return FailVerb(
@@ -110,7 +117,13 @@ int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program&
             "; see `mainstay backup list`, or make one: `mainstay backup dump`")),
         program);
   }
-  if (flags.backup.empty() && backup::OwnDumps(*dumps, dump->system_id).size() < dumps->size()) {
+  const auto ids = backup::ReadSystemIds(archive->store.get(), archive->cluster, dump->system_id);
+  if (!ids.ok()) return FailVerb(verb, ids.status(), program);
+  // The newest of all may be of the data that `mainstay upgrade --undo` has discarded.
+  const auto present =
+      std::find_if(dump, dumps->rend(), [&](const auto& d) { return d.system_id == ids->back(); });
+  if (flags.backup.empty() && present != dumps->rend()) dump = present;
+  if (flags.backup.empty() && backup::OwnDumps(*dumps, *ids).size() < dumps->size()) {
     return FailVerb(verb,
                     absl::FailedPreconditionError(absl::StrCat(
                         "several clusters dump to ", archive->cluster, " in ", archive->store->Describe(),

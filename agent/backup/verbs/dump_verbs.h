@@ -22,6 +22,9 @@ absl::Status DumpAndExpire(const Archive& archive, const DumpSource& source,
                            const std::vector<std::string>& recipients, uint32_t keep,
                            const CommonFlags& common, const Program& program);
 
+// Those from before a major upgrade count too.
+absl::Status ExpireOwnDumps(const Archive& archive, const std::string& system_id, uint32_t keep);
+
 int RunDump(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program& program);
 

@@ -25,7 +25,10 @@ absl::StatusOr<backup::RestorePlan> PlanFromArchive(const Archive& archive, int6
     MAINSTAY_ASSIGN_OR_RETURN(catalog, backup::OwnArchives(catalog, own));
   }
   if (!backup.empty()) MAINSTAY_RETURN_IF_ERROR(backup::SelectBackup(backup, &catalog));
-  return backup::PlanRestore(archive.store.get(), catalog, target_ms, until);
+  MAINSTAY_ASSIGN_OR_RETURN(backup::RestorePlan plan,
+                            backup::PlanRestore(archive.store.get(), catalog, target_ms, until));
+  if (!own.empty()) MAINSTAY_RETURN_IF_ERROR(backup::CheckSameSideOfUpgrade(plan, own));
+  return plan;
 }
 
 absl::Status DescribeRestore(const Archive& archive, const backup::RestorePlan& plan, const std::string& to,

@@ -13,7 +13,7 @@
 //   CLUSTER/ARCHIVE/base/BACKUP/increment/...                   an incremental base backup
 //
 // An archive has no gap. If WAL is lost (uploads failed until the server removed it) or the data are replaced
-// (a restore), a new archive begins, with its own base backup. ARCHIVE and BACKUP begin with their time, so
+// (a restore, a major upgrade), a new archive begins, with its own base backup. ARCHIVE and BACKUP begin with their time, so
 // the names sort chronologically: "20261224t001500z_7f3a".
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_LAYOUT_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_LAYOUT_H_
@@ -46,6 +46,8 @@ struct ArchiveInfo {
   int64_t created_ms = 0;
   std::string former;  // the preceding archive; "": none known
   std::string reason;  // why it was started; human-readable
+  // What the data had before their last major upgrade, or before its undoing; "": there was none.
+  std::string former_system_id;
   std::string Folder() const { return cluster + "/" + id + "/"; }
 };
 std::string ToJson(const ArchiveInfo& info);

@@ -64,6 +64,7 @@ absl::StatusOr<ArchiveEntry> ReadArchive(const JsonView& view) {
   MAINSTAY_ASSIGN_OR_RETURN(out.info.created_ms, ReadTimeOr0(view, "created"));
   MAINSTAY_ASSIGN_OR_RETURN(out.info.former, view.StringOr("former", 64, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.info.reason, view.StringOr("reason", 4096, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.info.former_system_id, view.StringOr("former_system_id", 64, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.last_ms, ReadTimeOr0(view, "written_to"));
   MAINSTAY_ASSIGN_OR_RETURN(out.wal_stored_bytes, view.Uint("wal_stored_bytes", kMaxWalBytes));
   MAINSTAY_ASSIGN_OR_RETURN(out.missing, view.StringOr("missing", 4096, ""));
@@ -89,6 +90,7 @@ OrderedJson ArchiveJson(const ArchiveEntry& entry) {
                      {"wal_stored_bytes", entry.wal_stored_bytes},
                      {"missing", entry.missing},
                      {"backups", OrderedJson::array()}};
+  if (!entry.info.former_system_id.empty()) out["former_system_id"] = entry.info.former_system_id;
   for (const RecoveryWindow& window : entry.windows) {
     const std::string from = FormatUtcMillis(entry.backups[window.first].ended_ms);
     const std::string to = FormatUtcMillis(NewestSecond(window));

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
+#include "lib/backup/postgres/upgraded_archives.h"
 #include "lib/backup/postgres/wal_histories.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -28,9 +29,9 @@ std::vector<size_t> Predecessors(const std::vector<ArchiveEntry>& all) {
     const ArchiveInfo& info = all[i].info;
     size_t& best = out[i];
     for (size_t j = 0; j < i; ++j) {
-      if (taken[j] || all[j].info.system_id != info.system_id ||
-          all[j].last_ms > info.created_ms + kMaxClockSkewMs)
-        continue;
+      const bool same_data =
+          all[j].info.system_id == info.system_id && all[j].last_ms <= info.created_ms + kMaxClockSkewMs;
+      if (taken[j] || !(same_data || ContinuesAcrossUpgrade(all[j].info, info))) continue;
       const bool told = best != kNone && all[best].info.id == info.former;
       if (best == kNone || all[j].info.id == info.former || (!told && all[j].last_ms >= all[best].last_ms))
         best = j;
@@ -63,7 +64,11 @@ std::vector<Choice> Choices(const Catalog& catalog, int64_t target_ms) {
   for (const size_t last : LastArchives(catalog)) {
     Choice choice;
     std::vector<const ArchiveEntry*> later;
+    std::string undone;  // the system identifier of discarded data, which are nobody's newest state
     for (size_t i = last; i != kNone && choice.archive == nullptr; i = formers[i]) {
+      const ArchiveInfo& info = catalog.archives[i].info;
+      if (target_ms == 0 && !undone.empty() && info.system_id == undone) continue;
+      if (info.reason == kBeganByUndo) undone = info.former_system_id;
       choice = ChooseIn(catalog.archives[i], target_ms);
       choice.passed_over = later;
       later.push_back(&catalog.archives[i]);
@@ -115,6 +120,7 @@ absl::StatusOr<Discarded> FindDiscarded(store::ObjectStore* store, const Choice&
   namespace postgres = engine::postgres;
   for (const ArchiveEntry* entry : choice.passed_over) {
     const ArchiveInfo& later = entry->info;
+    if (later.system_id != plan.archive.system_id) continue;  // an upgrade begins with timeline 1 again
     const absl::StatusOr<std::optional<postgres::Lineage>> read = FirstLineage(store, later, deadline);
     if (!read.ok() && !IsDamage(read.status())) return read.status();
     const std::optional<postgres::Lineage> lineage = read.value_or(std::nullopt);

@@ -4,7 +4,7 @@
 //
 // Several clusters may have written under one name: two namespaces with the same release name, or an empty
 // cluster that was bootstrapped because restore.cluster was forgotten. The system identifier distinguishes
-// their archives. Copies of one cluster are distinguished by time: an archive succeeds another only if that
+// their archives, unless a major upgrade has changed it (upgraded_archives.h). Copies of one cluster are distinguished by time: an archive succeeds another only if that
 // one had ended when it began.
 //
 // Errors: those of the storage; NotFound, OutOfRange and DataLoss say what is missing and what can be

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/postgres/summary.h"
-#include "lib/backup/postgres/wal_histories.h"
+#include "lib/backup/postgres/upgraded_archives.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 
@@ -186,8 +186,8 @@ absl::Status ArchiveSurvey::Judge() {
     MAINSTAY_ASSIGN_OR_RETURN(
         next.newest, same ? absl::StatusOr<BackupInfo>(summary_.newest) : backups_->Read(newest->first));
   }
-  // The gap of a restore was asked for. It matters only while the restored data have no backup.
-  const bool asked_for = info_.reason == kBeganByRestore && newest != nullptr;
+  // The gap of a restore or an upgrade was asked for. It matters only while the new data have no backup.
+  const bool asked_for = IsIntendedGap(info_.reason) && newest != nullptr;
   if (next.gap.empty() && former_kept_ && !next.unfinished && !asked_for) {
     next.gap = info_.reason;
     next.gap_from_ms = former_complete_ms_.value_or(0);

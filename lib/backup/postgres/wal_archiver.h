@@ -68,6 +68,7 @@ class WalArchiver {
     std::vector<AgeRecipient> recipients;            // none: not encrypted
     Duration idle_interval{};                        // of idle_watch.h
     const Clock* idle_clock = &BootClock();
+    std::string former_system_id;  // of ArchiveInfo
   };
   WalArchiver(Options options, Primary* primary, store::ObjectStore* store)
       : options_(std::move(options)),
@@ -104,6 +105,7 @@ class WalArchiver {
   // continue it; "": there is none.
   absl::StatusOr<std::string> FindContinuable(const PrimaryFacts& facts, const std::string& own,
                                               MonoTime deadline);
+  absl::StatusOr<bool> IsFromBeforeUpgrade(const std::string& id, MonoTime deadline);
   // Writes archive.json of a new archive.
   absl::StatusOr<ArchiveInfo> MakeInfo(const PrimaryFacts& facts, MonoTime deadline);
   absl::Status ReadInfo(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);

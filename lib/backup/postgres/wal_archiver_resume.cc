@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/upgraded_archives.h"
 #include "lib/backup/postgres/wal_archiver.h"
 #include "lib/backup/postgres/wal_histories.h"
 #include "lib/base/log.h"
@@ -29,6 +30,12 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
   // Slot names begin with their time. Keep the newest; older ones would only retain WAL.
   for (size_t i = 0; i < slots.size(); ++i) {
     if (i > 0 || slots[i].lost) MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slots[i].name, deadline));
+  }
+  if (slot_.empty() && !slots.empty() && !slots[0].lost) {
+    MAINSTAY_ASSIGN_OR_RETURN(
+        const bool left, IsFromBeforeUpgrade(slots[0].name.substr(strlen(kArchiveSlotPrefix)), deadline));
+    if (left) MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slots[0].name, deadline));
+    if (left) slots.clear();
   }
   const bool restored = (was_standby_ || slots.empty()) && BeganByRestore(options_.wal_dir, facts.timeline);
   std::string own = slots.empty() ? "" : slots[0].name.substr(strlen(kArchiveSlotPrefix));
@@ -53,6 +60,14 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
   return Open(facts, slots[0], deadline);
 }
 
+// The member that undoes an upgrade still has the slot of that time.
+absl::StatusOr<bool> WalArchiver::IsFromBeforeUpgrade(const std::string& id, MonoTime deadline) {
+  if (options_.former_system_id.empty()) return false;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ArchiveInfo> all,
+                            ReadArchiveInfos(store_, options_.cluster, deadline));
+  return WasLeftByUpgrade(all, id, system_id_);
+}
+
 // Standbys copy the slot of a new archive within seconds, and a failover may come sooner. The new primary then has
 // no slot, or that of an earlier archive.
 absl::StatusOr<std::string> WalArchiver::FindContinuable(const PrimaryFacts& facts, const std::string& own,
@@ -66,6 +81,8 @@ absl::StatusOr<std::string> WalArchiver::FindContinuable(const PrimaryFacts& fac
   }
   MAINSTAY_ASSIGN_OR_RETURN(std::string id, FindFormer("", deadline));
   if (id <= own) return "";
+  MAINSTAY_ASSIGN_OR_RETURN(const bool left, IsFromBeforeUpgrade(id, deadline));
+  if (left) return "";
   MAINSTAY_ASSIGN_OR_RETURN(info_, ReadArchiveInfo(store_, options_.cluster, id, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(lineage_, ReadLineage(options_.wal_dir, facts.timeline));
   MAINSTAY_ASSIGN_OR_RETURN(const bool ours, EndsOnParentTimeline(store_, info_, lineage_, deadline));
@@ -94,8 +111,8 @@ absl::Status WalArchiver::Begin(const PrimaryFacts& facts, const std::string& re
     store_->Delete(info.Folder() + "archive.json", deadline).IgnoreError();
     return absl::AbortedError("a checkpoint interfered; a new archive begins at the next attempt");
   }
-  Log(info.former.empty() ? LogLevel::kInfo : LogLevel::kError, "backup",
-      "a new archive begins; it needs a base backup",
+  const bool expected = info.former.empty() || info.reason == kBeganByUpgrade || info.reason == kBeganByUndo;
+  Log(expected ? LogLevel::kInfo : LogLevel::kError, "backup", "a new archive begins; it needs a base backup",
       {{"archive", info.id}, {"former", info.former}, {"reason", info.reason}});
   ended_.clear();
   ended_because_.clear();
@@ -130,6 +147,12 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> found,
                               store_->List({history, "", 1}, deadline));
     if (!found.empty()) info.reason = kNoArchiveSlot;
+  }
+  info.former_system_id = options_.former_system_id;
+  if (!info.former_system_id.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ArchiveInfo> all,
+                              ReadArchiveInfos(store_, options_.cluster, deadline));
+    LinkAcrossUpgrade(all, &info);
   }
   const std::string json = ToJson(info);
   MAINSTAY_RETURN_IF_ERROR(

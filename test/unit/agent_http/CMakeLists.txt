@@ -1,1 +1,1 @@
-mainstay_test(NAME unit_agent_http SOURCES access_test.cc changes_test.cc api_servers_test.cc audit_tail_test.cc following_test.cc patroni_requests_test.cc patroni_test.cc sentence_metrics_test.cc view_metrics_test.cc DEPS mainstay::agent_http mainstay::certs LABELS unit)
+mainstay_test(NAME unit_agent_http SOURCES access_test.cc changes_test.cc api_servers_test.cc audit_tail_test.cc following_test.cc patroni_requests_test.cc patroni_test.cc sentence_metrics_test.cc upgrade_test.cc view_metrics_test.cc DEPS mainstay::agent_http mainstay::certs LABELS unit)

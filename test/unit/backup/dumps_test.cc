@@ -160,7 +160,7 @@ TEST_F(DumpsTest, TheNewestAreKept) {
   const std::string given_up = Store(kFirstDump + 2 * kOneDay, "x", false).id;
   const std::string running = Store(kFirstDump + 4 * kOneDay, "x", false).id;
   Put("pg/dumps/" + ids[0] + "/notes.txt", "somebody's own");
-  ASSERT_EQ(ExpireDumps(store_.get(), "pg", "7001", 2, kFirstDump + 4 * kOneDay + 1000), absl::OkStatus());
+  ASSERT_EQ(ExpireDumps(store_.get(), "pg", {"7001"}, 2, kFirstDump + 4 * kOneDay + 1000), absl::OkStatus());
   EXPECT_THAT(Listed(), ElementsAre(ids[3], ids[4]));
   std::set<std::string> left;
   const auto objects = store_->List({.prefix = "pg/"}, In(10s));

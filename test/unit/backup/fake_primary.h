@@ -68,12 +68,14 @@ class FakePrimary : public Primary {
   }
   std::vector<Slot> slots;
   bool writable = true;
+  std::string system_id = "7312";
+  int server_version = 150020;
   int64_t now_ms = 1766535300000;
 
   // ---- Primary ----
   absl::StatusOr<PrimaryFacts> Probe(MonoTime) override {
-    return PrimaryFacts{writable,     timeline_, log_.size(), log_.size(), ++now_ms,
-                        kTestSegment, "7312",    150020,      slots};
+    return PrimaryFacts{writable,     timeline_, log_.size(),    log_.size(), ++now_ms,
+                        kTestSegment, system_id, server_version, slots};
   }
   absl::StatusOr<Slot> CreateSlot(const std::string& name, MonoTime) override {
     slots.push_back({name, log_.size(), false});

@@ -44,6 +44,29 @@ class LossesTest : public ::testing::Test {
   MonoTime now_ = MonoTime::FromNanos(int64_t{1} << 40);
 };
 
+TEST_F(LossesTest, UndoingAnUpgradeLosesWritesOfUnknownSize) {
+  Observe();
+  record_.holder_name = "b";
+  record_.upgrade = {.step = election::Upgrade::Step::kUndone, .since = ++record_.epoch};
+  Observe();
+  Open(4200);
+  const auto told = losses_.TakeNew();
+  ASSERT_EQ(told.size(), 1U);
+  EXPECT_EQ(told[0].from, "a");
+  EXPECT_FALSE(told[0].bytes.has_value());
+}
+
+TEST_F(LossesTest, ACloneAfterAnUpgradeLosesNothing) {
+  record_.upgrade = {.step = election::Upgrade::Step::kDone, .since = 6};
+  Observe();
+  engine::Details details;
+  details.losses = {{.number = 1, .epoch = 5}, {.number = 2, .epoch = 6}};
+  losses_.Rejoined(state_, details);
+  const auto told = losses_.TakeNew();
+  ASSERT_EQ(told.size(), 1U);
+  EXPECT_EQ(told[0].epoch, 6);
+}
+
 TEST_F(LossesTest, TheSuccessorReportsWhatItLastHeard) {
   Observe();
   Open(4200);

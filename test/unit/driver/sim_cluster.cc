@@ -80,7 +80,7 @@ SimCluster::Node::~Node() {
 }
 
 SimCluster::SimCluster(Options options)
-    : options_(options),
+    : options_(std::move(options)),
       world_(std::make_shared<engine::FakeWorld>(&loop_)),
       cell_(std::make_shared<lease::MemoryCell>()) {
   for (int i = 0; i < options_.members; ++i) {
@@ -144,7 +144,6 @@ void SimCluster::StartAgent(const Name& name) {
   n.generation = old.generation + 1;
   n.store = std::make_shared<lease::FaultStore>(std::make_unique<lease::MemoryStore>(cell_), lease::Faults(),
                                                 7 + name[0]);
-  n.engine = std::make_unique<engine::FakeEngine>(world_, name, "db:" + name);
   n.fence = old.fence != nullptr ? std::move(old.fence) : std::make_unique<SimFence>(&loop_, world_, name);
   n.store_worker = std::make_unique<SimWorker>(&loop_, milliseconds(2));
   n.engine_worker = std::make_unique<SimWorker>(&loop_, milliseconds(10));
@@ -161,6 +160,8 @@ void SimCluster::StartAgent(const Name& name) {
   options.engine.deadlines.follow = seconds(20);
   options.engine.health.interval = options.engine.probe_interval;
   options.engine.health.hung_after = milliseconds(options_.fast ? 1000 : 3000);
+  n.engine = options_.engine ? options_.engine(world_, name, &options)
+                             : std::make_unique<engine::FakeEngine>(world_, name, "db:" + name);
   static NoRolePublisher nobody;
   DriverParts parts;
   parts.loop = &loop_;

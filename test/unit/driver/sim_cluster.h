@@ -123,6 +123,10 @@ class SimCluster {
     election::Takeover takeover = election::Takeover::kQuorum;
     bool audit = false;    // keep what each agent tells: Audit
     Duration shim_late{};  // until a new agent has its shim's word
+    // Null: a FakeEngine. It may change the driver's options.
+    std::function<std::unique_ptr<engine::FakeEngine>(std::shared_ptr<engine::FakeWorld>,
+                                                      const election::Name&, DriverOptions*)>
+        engine;
   };
   struct Node {
     ~Node();

@@ -43,6 +43,18 @@ class TimelinesTest : public ::testing::Test {
   Timelines timelines_;
 };
 
+TEST_F(TimelinesTest, AreForgottenWithTheirData) {
+  state_.db.system_id = "old";
+  Streams(2, 7, 7);
+  Observe(seconds(1));
+  Observe(Timelines::kSettled);
+  state_.db.system_id = "upgraded";
+  Former({{1, 100, "r"}});
+  Streams(2, 9, 9);
+  Observe(seconds(1));
+  EXPECT_EQ(Known(), "1@100>?");
+}
+
 TEST_F(TimelinesTest, AreNamedByThePromotionThatThisAgentSaw) {
   Observe(seconds(1));
   EXPECT_EQ(Known(), "nothing");

@@ -66,14 +66,16 @@ TEST(Rights, AreThese) {
   allow({kViewer, kOperator, kAdmin, kCoordinator, kAgent}, "mainstay.v1.Agent",
         "GetStatus Watch Why ListMembers TailLog GetSettings ReadBackups");
   allow({kOperator, kAdmin, kCoordinator, kAgent}, "mainstay.v1.Agent",
-        "Switchover Pause Resume Fence Unfence Restart Reload Backup EndBackupJob");
+        "Switchover Pause Resume Fence Unfence Restart Reload Backup EndBackupJob CheckUpgrade");
   allow({kAdmin, kCoordinator, kAgent}, "mainstay.v1.Agent",
-        "Failover SetDurability Forget Reinit PrepareRestore RestoreData Broker Promote Demote");
+        "Failover SetDurability Forget Reinit PrepareRestore RestoreData Broker Promote Demote Upgrade "
+        "UndoUpgrade FinishUpgrade");
   allow({kViewer, kOperator, kAdmin}, "mainstay.v1.Coordinator",
         "ListClusters GetCluster WatchClusters History Why Logs GetConfig ListPlans FollowPlan ListBackups");
   allow({kOperator, kAdmin}, "mainstay.v1.Coordinator",
-        "Switchover CancelPlan Pause Resume Restart Reload Fence Unfence Backup");
-  allow({kAdmin}, "mainstay.v1.Coordinator", "Failover Reinitialize EditConfig Restore Promote Demote");
+        "Switchover CancelPlan Pause Resume Restart Reload Fence Unfence Backup CheckUpgrade");
+  allow({kAdmin}, "mainstay.v1.Coordinator",
+        "Failover Reinitialize EditConfig Restore Promote Demote Upgrade UndoUpgrade FinishUpgrade");
   allow({kViewer, kOperator, kAdmin, kCoordinator, kAgent}, "grpc.health.v1.Health", "Check Watch");
   for (const char* service :
        {"grpc.reflection.v1.ServerReflection", "grpc.reflection.v1alpha.ServerReflection"})

@@ -85,6 +85,7 @@ absl::StatusOr<Catalog> OwnArchives(const Catalog& all, const std::string& data_
   for (const postgres::SlotFile& found : postgres::SlotsOnDisk(data_dir))
     if (absl::StartsWith(found.name, kArchiveSlotPrefix)) slot = std::max(slot, found.name);
   Catalog out = HistoryOf(all, std::string(absl::StripPrefix(slot, kArchiveSlotPrefix)));
+  if (!out.archives.empty() && out.archives.back().info.system_id == here) return out;
   if (out.archives.empty()) out = all;
   out.archives.erase(std::remove_if(out.archives.begin(), out.archives.end(),
                                     [&](const ArchiveEntry& a) { return a.info.system_id != here; }),
@@ -93,6 +94,18 @@ absl::StatusOr<Catalog> OwnArchives(const Catalog& all, const std::string& data_
   return absl::FailedPreconditionError(absl::StrCat("the archive ", DescribeArchive(all.archives.back()),
                                                     " is of another cluster than this (", here,
                                                     "): restore it into a new cluster with restore.cluster"));
+}
+
+absl::Status CheckSameSideOfUpgrade(const RestorePlan& plan, const std::string& data_dir) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string here, postgres::DataDir(data_dir, "").SystemId());
+  if (here == plan.archive.system_id) return absl::OkStatus();
+  const int major = plan.backup.server_version / 10000;
+  return absl::FailedPreconditionError(absl::StrCat(
+      FormatUtcMillis(plan.target_ms), " cannot be restored in place: the cluster had PostgreSQL ", major,
+      " then, and a major upgrade or its undoing has replaced those data. Restore it into a new cluster of "
+      "version ",
+      major, " with restore.cluster and restore.time (Helm: also --set image.tag=", major,
+      "), or into a directory with --to"));
 }
 
 InPlace::InPlace(Options options, RestorePlan plan, store::ObjectStore* store)

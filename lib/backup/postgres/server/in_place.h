@@ -73,6 +73,8 @@ class InPlace {
 
 // Selects the archives of the cluster whose data are in `data_dir`: other clusters may use the same place.
 absl::StatusOr<Catalog> OwnArchives(const Catalog& all, const std::string& data_dir);
+// Refuses a plan from those archives whose data have another system identifier than the present ones.
+absl::Status CheckSameSideOfUpgrade(const RestorePlan& plan, const std::string& data_dir);
 
 }  // namespace mainstay::backup
 
