@@ -13,6 +13,7 @@
 #include "agent/postgres/wal_warnings.h"
 #include "agent/sidecar/engine_builder.h"
 #include "lib/audit/pg_stderr.h"
+#include "lib/backup/postgres/last_wal.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
 #include "lib/backup/postgres/unarchived_wal.h"
 #include "lib/base/log.h"
@@ -67,6 +68,9 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
   o.inherit_archive = [data_dir = p.data_dir](engine::postgres::Connection* session, MonoTime deadline) {
     backup::PostgresPrimary leader(session);
     return backup::InheritSlot(data_dir, &leader, deadline);
+  };
+  o.keep_last_wal = [data_dir = p.data_dir](MonoTime deadline) {
+    return backup::SetLastWalAside(data_dir, deadline);
   };
   BootstrapFromArchive(config, &o);
   if (config.database_log.enabled) o.log_prefix = audit::kPgPrefix;

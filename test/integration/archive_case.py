@@ -180,12 +180,12 @@ class ArchivingCluster(Cluster):
 class RestoredServer:
     """PostgreSQL alone on a restored data directory: recovers, opens, answers."""
 
-    def __init__(self, cluster, data_dir, timeout=90):
+    def __init__(self, cluster, data_dir, timeout=90, bin_dir=PG_BIN):
         self.cluster = cluster
         self.port = cluster.ports.take()
         self.log = data_dir + ".log"
         self.sockets = cluster.folder(f"sockets-{self.port}")
-        self.process = procs.Proc("restored", [os.path.join(PG_BIN, "postgres"), "-D", data_dir, "-k", self.sockets, "-p", str(self.port),
+        self.process = procs.Proc("restored", [os.path.join(bin_dir, "postgres"), "-D", data_dir, "-k", self.sockets, "-p", str(self.port),
                                                "-c", "listen_addresses=127.0.0.1", "-c", "logging_collector=off"],
                                   self.log, user=cluster.user, scratch=cluster.scratch, env=cluster.environment())
         end = time.monotonic() + timeout

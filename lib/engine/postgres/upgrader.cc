@@ -92,6 +92,7 @@ absl::StatusOr<std::string> Upgrader::Upgrade(MonoTime deadline) {
   board_.SetActivity(absl::StrCat("upgrading to PostgreSQL ", state.next_major));
   const auto make = [&]() -> absl::StatusOr<std::string> {
     const std::string dir = dir_.Upgraded();
+    if (options_.keep_last_wal) MAINSTAY_RETURN_IF_ERROR(options_.keep_last_wal(deadline));
     MAINSTAY_RETURN_IF_ERROR(RunPgUpgrade(state.next_major, deadline));
     MAINSTAY_RETURN_IF_ERROR(EnableAgain(dir_));
     for (const char* advice : {"/delete_old_cluster.sh", "/update_extensions.sql"})

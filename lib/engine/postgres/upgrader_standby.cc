@@ -132,6 +132,12 @@ absl::Status Upgrader::Follow(const election::EngineRequest& op, MonoTime deadli
   if (MayPass(linked) || dir_.SystemId().value_or("") == target.cluster_id) return linked;
   MAINSTAY_RETURN_IF_ERROR(GiveUp(deadline));
   MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Upgraded(), deadline));
+  if (options_.keep_last_wal && op.memory.upgrade.step == election::Upgrade::Step::kUndone) {
+    // An administrator has given these writes up, and the cluster needs this member.
+    if (const absl::Status kept = options_.keep_last_wal(deadline); !kept.ok())
+      Log(LogLevel::kWarn, "postgres", "the last writes before the undoing cannot be restored",
+          {{"error", kept}});
+  }
   return follower_.CloneInstead(session.get(), target, facts,
                                 absl::StrCat("its data have another major version: ", linked.message()),
                                 deadline);

@@ -123,6 +123,8 @@ struct Options {
   std::function<void()> drop_unfinished_restore;  // called before a clone; may be empty
   // Copies the primary's unarchived WAL into cloned or rewound data before their first start; may be empty.
   std::function<absl::Status(Connection* leader, MonoTime deadline)> inherit_archive;
+  // Keeps the unarchived WAL of stopped data that a major upgrade or its undoing will replace; may be empty.
+  std::function<absl::Status(MonoTime deadline)> keep_last_wal;
   std::shared_ptr<RefusedWrites> refused_writes;  // filled from the server's log; may be null
   std::function<void(const DataWork&)> told;      // on the engine's worker; may be empty
   std::function<std::string()> last_error;        // from the server's log; may be empty
