@@ -36,6 +36,7 @@ mainstay_cluster_test(upgrade_versions 900 long)
 mainstay_cluster_test(upgrade_refusals 900 long)
 mainstay_cluster_test(upgrade_faults 1200 long)
 mainstay_cluster_test(upgrade_backups 900 long)
+mainstay_cluster_test(upgrade_coordinator 600 long)
 # Parts beside a real Redis, without an agent: metrics and Debian's redis_exporter; the Sentinel port and real clients.
 mainstay_cluster_test(redis_metrics 240 servers)
 mainstay_cluster_test(sentinel 290 servers)

@@ -6,6 +6,7 @@ import os
 
 from archive_case import ArchivingCluster, ArchivingMember, RestoredServer
 from base import main, say
+from fake_storage import Refused  # archive_case has put it on the path
 from upgrade_cluster import UpgradeCase, UpgradeCluster, UpgradeMember
 
 # The load notes the server's version with each row.
@@ -145,14 +146,13 @@ class UpgradeBackups(UpgradeCase):
 
         def fail_once_stopped(_verb, _path):
             if member.last_wal():
-                storage.before = None
-                storage.control({"faults": ["503"] * 100000})
-        storage.before = fail_once_stopped
+                raise Refused(503, "SlowDown")
+        usual, storage.before = storage.before, fail_once_stopped
         c.upgrade()
         self.assert_nothing_lost(c, load)
         c.wait("the upload fails", lambda: member.logged("the last WAL of the former data could not be archived"), 90)
         member.agent.kill()
-        storage.control({"faults": []})
+        storage.before = usual
         member.start_agent()
         former, _ = c.await_backups(2)
         c.wait("the last WAL is stored", lambda: not member.last_wal(), 60)
