@@ -37,7 +37,7 @@ struct CommandLine {
   bool is_admin = false;
   std::string durability;
   std::map<rpc::AdminVerb, bool> verb_options;  // VerbRow::option
-  std::string upgrade_timeout = "10m";          // the longest call
+  std::string upgrade_timeout = "9m";           // the longest call
   std::string member;                           // of why
   size_t limit = 20;
   ChangeFlags change;

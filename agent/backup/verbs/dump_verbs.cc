@@ -78,7 +78,8 @@ absl::Status DumpAndExpire(const Archive& archive, const DumpSource& source,
 
 absl::Status ExpireOwnDumps(const Archive& archive, const std::string& system_id, uint32_t keep) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> ids,
-                            backup::ReadSystemIds(archive.store.get(), archive.cluster, system_id));
+                            backup::ReadSystemIds(archive.store.get(), archive.cluster, system_id,
+                                                  BootClock().Now() + kListPatience));
   return backup::ExpireDumps(archive.store.get(), archive.cluster, ids, keep, UnixMillis());
 }
 
@@ -117,7 +118,8 @@ int RunFetch(const BackupFlags& flags, const CommonFlags& common, const Program&
             "; see `mainstay backup list`, or make one: `mainstay backup dump`")),
         program);
   }
-  const auto ids = backup::ReadSystemIds(archive->store.get(), archive->cluster, dump->system_id);
+  const auto ids = backup::ReadSystemIds(archive->store.get(), archive->cluster, dump->system_id,
+                                         BootClock().Now() + kListPatience);
   if (!ids.ok()) return FailVerb(verb, ids.status(), program);
   // The newest of all may be of the data that `mainstay upgrade --undo` has discarded.
   const auto present =

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/catalog.h"
 #include "lib/backup/postgres/wal_histories.h"
 #include "lib/base/result.h"
@@ -78,9 +77,8 @@ std::vector<std::string> SystemIdsOf(const std::vector<ArchiveInfo>& all, const 
 }
 
 absl::StatusOr<std::vector<std::string>> ReadSystemIds(store::ObjectStore* store, const std::string& cluster,
-                                                       const std::string& system_id) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ArchiveInfo> all,
-                            ReadArchiveInfos(store, cluster, kNoDeadlineOfItsOwn));
+                                                       const std::string& system_id, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ArchiveInfo> all, ReadArchiveInfos(store, cluster, deadline));
   return SystemIdsOf(all, system_id);
 }
 

@@ -40,7 +40,7 @@ bool WasLeftByUpgrade(const std::vector<ArchiveInfo>& all, const std::string& id
 // All system identifiers of the cluster that has or had `system_id`; that of its newest archive comes last.
 std::vector<std::string> SystemIdsOf(const std::vector<ArchiveInfo>& all, const std::string& system_id);
 absl::StatusOr<std::vector<std::string>> ReadSystemIds(store::ObjectStore* store, const std::string& cluster,
-                                                       const std::string& system_id);
+                                                       const std::string& system_id, MonoTime deadline);
 
 }  // namespace mainstay::backup
 

@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/retention.h"
 #include "test/unit/backup/archives.h"
 
@@ -12,6 +13,7 @@ namespace {
 class UpgradedArchivesTest : public ArchivesTest {
  protected:
   void SetUp() override {
+    store_ = WithTimeForEachRequest(std::move(store_));
     old_ = Archive("01:00:00", 3, "15");
     Fill(old_, "01:10:00", "02:00:00");
     upgraded_ = After(old_, "02:00:10", "18", kBeganByUpgrade);
@@ -35,6 +37,9 @@ class UpgradedArchivesTest : public ArchivesTest {
   std::string Chosen(const std::string& time) {
     const absl::StatusOr<RestorePlan> plan = Plan(time);
     return plan.ok() ? plan->archive.id : plan.status().ToString();
+  }
+  std::vector<std::string> Ids(const std::string& system_id) {
+    return ReadSystemIds(store_.get(), "pg", system_id, store::In(std::chrono::seconds(10))).value();
   }
   size_t LeftAt(const std::string& time) {
     EXPECT_EQ(ApplyRetention(store_.get(),
@@ -63,7 +68,7 @@ TEST_F(UpgradedArchivesTest, WhatWasUndoneIsRestoredOnlyByItsTime) {
   Fill(undone, "03:05:00", "04:00:00");
   EXPECT_EQ(Chosen(""), undone.id);
   EXPECT_EQ(Chosen("01:30:00"), old_.id);
-  EXPECT_THAT(*ReadSystemIds(store_.get(), "pg", "18"), ::testing::ElementsAre("18", "15"));
+  EXPECT_THAT(Ids("18"), ::testing::ElementsAre("18", "15"));
 }
 
 TEST_F(UpgradedArchivesTest, TheFormerOneExpiresInItsTime) {
@@ -77,8 +82,8 @@ TEST_F(UpgradedArchivesTest, TheFormerOneExpiresInItsTime) {
 
 TEST_F(UpgradedArchivesTest, AnotherClusterStaysAnother) {
   Archive("05:00:00", 3, "99");
-  EXPECT_THAT(*ReadSystemIds(store_.get(), "pg", "15"), ::testing::ElementsAre("15", "18"));
-  EXPECT_THAT(*ReadSystemIds(store_.get(), "pg", "99"), ::testing::ElementsAre("99"));
+  EXPECT_THAT(Ids("15"), ::testing::ElementsAre("15", "18"));
+  EXPECT_THAT(Ids("99"), ::testing::ElementsAre("99"));
 }
 
 }  // namespace

@@ -77,7 +77,7 @@ TEST_F(UpgradeVerb, TheOthersAskFirstAndGoToThePrimary) {
   EXPECT_EQ(Ask({"upgrade", "--finish"}, "y").code, kExitOk);
   EXPECT_EQ(Ask({"upgrade", "--undo", "--accept-loss"}, "demo").code, kExitOk);
   ASSERT_EQ(Asked(), "upgrade@a finish-upgrade@a undo-upgrade@a");
-  EXPECT_GT(agents_["a"]->api.commands()[0].deadline - BootClock().Now(), std::chrono::minutes(9));
+  EXPECT_GT(agents_["a"]->api.commands()[0].deadline - BootClock().Now(), std::chrono::minutes(8));
   EXPECT_TRUE(agents_["a"]->api.commands()[2].accept_loss);
 }
 

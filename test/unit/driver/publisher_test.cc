@@ -272,6 +272,14 @@ TEST_F(Publisher, AFormerPrimaryLeavesItsLabelToTheNextOneAndIsNoReplicaUntilCli
   ASSERT_TRUE(world_->Wait([&] { return Label("pg-0") == "replica"; }));
 }
 
+TEST_F(Publisher, AReplicaWithTheDataFromBeforeAnUpgradeHasNoLabel) {
+  Make({});
+  publisher_->Publish({.role = Role::kReplica, .epoch = 6});
+  ASSERT_TRUE(world_->Wait([&] { return Label("pg-0") == "replica"; }));
+  publisher_->Publish({.role = Role::kReplica, .epoch = 7, .former_data = true});
+  EXPECT_TRUE(world_->Wait([&] { return Label("pg-0").empty(); }));
+}
+
 TEST_F(Publisher, AFormerPrimaryWithoutASuccessorHasNoLabelAfterAWhile) {
   Make({.self = "", .leave = 50ms});
   publisher_->Publish({Role::kPrimary, 6, {}, ""});
