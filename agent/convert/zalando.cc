@@ -44,7 +44,7 @@ replicaNodePort | number 1 65535 | service.replicas.nodePort
 *Pooler *PoolerLoadBalancer *PoolerNodePort | no | the chart has no pooler; run PgBouncer in front of the Service
 usersIgnoringSecretRotation | skip | passwords are not rotated
 usersWith*SecretRotation | no | passwords are not rotated on a schedule; one changes when its Secret does
-maintenanceWindows | no | pods restart when you upgrade the release; see updateStrategy
+maintenanceWindows | no | pods restart when you upgrade the release; see updateStrategy and upgrade.start
 clone | no | the cluster starts empty; move the data with pg_dump and pg_restore
 streams | no | the chart makes no event streams
 patroni.synchronous_node_count | number 1 15 | mainstay.syncCount

@@ -60,6 +60,19 @@ absl::StatusOr<SecretSpec> ParseSecret(const JsonView& view) {
   return out;
 }
 
+absl::StatusOr<InPlace> ParseInPlace(const JsonView& view) {
+  constexpr size_t kMaxImage = 1024;
+  constexpr int kMaxMajor = 99;
+  InPlace out;
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t major, view.Int("major", 0, kMaxMajor));
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t from_major, view.Int("fromMajor", 0, kMaxMajor));
+  out.major = static_cast<int>(major);
+  out.from_major = static_cast<int>(from_major);
+  MAINSTAY_ASSIGN_OR_RETURN(out.repository, view.String("repository", kMaxImage));
+  MAINSTAY_ASSIGN_OR_RETURN(out.from, view.String("from", kMaxImage));
+  return out;
+}
+
 absl::StatusOr<Upgrade> ParseUpgrade(const JsonView& view) {
   Upgrade out;
   MAINSTAY_ASSIGN_OR_RETURN(out.name, view.String("name", kMaxName));
@@ -73,6 +86,10 @@ absl::StatusOr<Upgrade> ParseUpgrade(const JsonView& view) {
   MAINSTAY_ASSIGN_OR_RETURN(out.sizes, ParseTexts(view, "sizes"));
   if (view.Has("claims")) {
     MAINSTAY_ASSIGN_OR_RETURN(out.claims, view.Strings("claims", kMaxItems, kMaxName));
+  }
+  if (view.Has("inPlace")) {
+    MAINSTAY_ASSIGN_OR_RETURN(const JsonView in_place, view.Object("inPlace"));
+    MAINSTAY_ASSIGN_OR_RETURN(out.in_place, ParseInPlace(in_place));
   }
   return out;
 }

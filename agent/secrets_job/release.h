@@ -39,6 +39,14 @@ struct SecretSpec {
   std::optional<CertificateSpec> certificate;
 };
 
+// The values of a chart that upgrades data in place. A version is 0 where they do not tell it.
+struct InPlace {
+  int major = 0;
+  std::string repository;  // of the server's image
+  std::string from;        // upgrade.from
+  int from_major = 0;
+};
+
 struct Upgrade {
   std::string name;        // of the StatefulSet
   std::string other_name;  // the release's other possible default name; "": the values name it
@@ -50,6 +58,7 @@ struct Upgrade {
   std::string lock;                 // its kind: configmap or lease
   Texts sizes;                      // of the claim templates, by name
   std::vector<std::string> claims;  // all that its members may have
+  std::optional<InPlace> in_place;  // also in a rollback, which has no `major`
 };
 
 struct Release {

@@ -1,11 +1,14 @@
 #include "agent/secrets_job/upgrade_check.h"
 
 #include <string>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "agent/secrets_job/major_check.h"
 #include "lib/base/result.h"
 #include "lib/kube/claim.h"
 #include "lib/kube/object.h"
@@ -15,6 +18,7 @@ namespace {
 
 struct Server {
   std::string tag, bin_dir, engine, major;
+  std::string image, from, from_major;  // the last two: of upgrade.from
 };
 
 const Json& At(const Json& object, std::initializer_list<const char*> path) {
@@ -48,12 +52,16 @@ std::string MajorOf(const Server& server) {
 
 Server InstalledServer(const Upgrade& upgrade, const Installed& installed) {
   Server out;
+  Json previous;
   for (const Json& object : installed.recorded) {
     const auto record =
         ParseJson(kube::TextAt(object, "metadata", "annotations", "mainstay.io/server"), 4096);
     if (!record.ok()) continue;  // it has none
-    out = {Text(At(*record, {"tag"})), Text(At(*record, {"binDir"})), Text(At(*record, {"engine"})),
-           Text(At(*record, {"major"}))};
+    out.tag = Text(At(*record, {"tag"}));
+    out.bin_dir = Text(At(*record, {"binDir"}));
+    out.engine = Text(At(*record, {"engine"}));
+    out.major = Text(At(*record, {"major"}));
+    previous = At(*record, {"previous"});
     break;
   }
   for (const Json& container : At(installed.set, {"spec", "template", "spec", "containers"})) {
@@ -62,8 +70,13 @@ Server InstalledServer(const Upgrade& upgrade, const Installed& installed) {
     const size_t colon = image.find_last_of(":/");
     const bool tagged = colon != std::string::npos && image[colon] == ':' && !absl::StrContains(image, '@');
     // The StatefulSet says what runs. The record is ahead of it after a sync that failed halfway.
-    if (const std::string tag = tagged ? image.substr(colon + 1) : ""; tag != out.tag)
-      out = {tag, "", "", ""};
+    if (const std::string tag = tagged ? image.substr(colon + 1) : ""; tag != out.tag) {
+      out = {};
+      out.tag = tag;
+    }
+    out.image = image;
+    const Json& annotations = At(installed.set, {"spec", "template", "metadata", "annotations"});
+    previous = ParseJson(Text(At(annotations, {"mainstay.io/previous"})), 4096).value_or(Json());
     for (const Json& word : At(container, {"command"})) {
       const std::string text = Text(word);
       absl::string_view rest = text;
@@ -74,7 +87,46 @@ Server InstalledServer(const Upgrade& upgrade, const Installed& installed) {
       }
     }
   }
+  out.from = Text(At(previous, {"from"}));
+  out.from_major = Text(At(previous, {"major"}));
   return out;
+}
+
+int Number(const std::string& text) {
+  int number = 0;
+  return absl::SimpleAtoi(text, &number) ? number : 0;
+}
+
+// The last upgrade in the lock's record, or null. The kind lease keeps former records for a moment.
+Json RecordedUpgrade(const Json& lock) {
+  constexpr size_t kMaxRecord = size_t{1} << 20;
+  const Json& data = At(lock, {"data"});
+  Json out;
+  if (!data.is_object()) return out;
+  std::pair<int64_t, int64_t> newest{-1, 0};
+  for (const auto& item : data.items()) {
+    if (item.key() != "state" && !absl::StartsWith(item.key(), "state-")) continue;
+    const Json record = ParseJson(Text(item.value()), kMaxRecord).value_or(Json());
+    const std::pair order{Count(At(record, {"epoch"})), Count(At(record, {"change"}))};
+    if (order <= newest) continue;
+    newest = order;
+    out = At(record, {"upgrade"});
+  }
+  return out;
+}
+
+Versions VersionsOf(const Server& server, const Json& lock) {
+  const Json last = RecordedUpgrade(lock);
+  const std::string step = Text(At(last, {"step"}));
+  const char* const data = step == "done" || step == "undoing" ? "to" : "from";
+  return {.image = server.image,
+          .tag = server.tag,
+          .major = Number(MajorOf(server)),
+          .from = server.from,
+          .from_major = Number(server.from_major),
+          .recorded_from = static_cast<int>(Count(At(last, {"from"}))),
+          .recorded_data = static_cast<int>(Count(At(last, {data}))),
+          .held = Text(At(last, {"held"}))};
 }
 
 absl::Status CheckName(const Release& release, const Upgrade& upgrade, const Installed& installed) {
@@ -93,6 +145,13 @@ absl::Status CheckName(const Release& release, const Upgrade& upgrade, const Ins
 absl::Status CheckServer(const Upgrade& upgrade, const Installed& installed) {
   if (installed.set.is_null() && installed.claim.is_null()) return absl::OkStatus();
   const Server have = InstalledServer(upgrade, installed);
+  if (upgrade.in_place) {
+    const Versions versions = VersionsOf(have, installed.lock);
+    // A rollback may take back a change that updateStrategy.allowMajorChange forced.
+    const bool upgrades =
+        versions.recorded_data != 0 || !have.from.empty() || !upgrade.in_place->from.empty();
+    if (upgrades || !upgrade.major.empty()) return CheckMajor(upgrade.name, *upgrade.in_place, versions);
+  }
   const std::string major = MajorOf(have);
   constexpr char kHow[] =
       ". Before you change it with updateStrategy.allowMajorChange=true, read \"A major version of the "

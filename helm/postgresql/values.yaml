@@ -17,7 +17,7 @@ instances: 3
 image:
   # -- Image of the database, upstream's or one like it (Alpine's, or with extensions): unchanged, only its command is replaced.
   repository: docker.io/library/postgres
-  # -- Tag. Empty: an installed release keeps its version, a new one gets 18. Data cannot be used with another major version.
+  # -- Tag. Empty: an installed release keeps its version, a new one gets 18. Another major version needs upgrade.from.
   tag: ""
   # -- Digest (sha256:...); wins over the tag.
   digest: ""
@@ -163,6 +163,17 @@ source:
   # -- verify-full, verify-ca (the certificate need not name the host) or disable.
   tls: verify-full
 
+upgrade:
+  # -- The image that the cluster runs now; with a later major version as image.tag, the data are upgraded in place. Write its tag,
+  # TAG@sha256:DIGEST, or either after REPOSITORY: if that differs. Remove it when `mainstay status` says so.
+  from: ""
+  # -- Directory of the server's programs in that image. Empty: they are searched for there.
+  fromBinDir: ""
+  # -- auto: the upgrade begins when all pods have both versions. manual: it waits for `mainstay upgrade`. A change restarts the pods.
+  start: auto
+  # -- How long one of three or more members keeps the former data for `mainstay upgrade --undo`; 0s: none does. A change restarts the pods.
+  hold: 1h
+
 # -- CPU and memory of the database.
 resources:
   requests: {cpu: 250m, memory: 512Mi}
@@ -269,7 +280,7 @@ updateStrategy:
   # -- Restart pods also while a member is not ready. false: such an upgrade is refused, because Kubernetes takes the highest ordinal first,
   # whatever the state of the others, and could stop a healthy member while another is down.
   allowDegraded: false
-  # -- Allow a change of the server's major version. false: the upgrade is refused, with instructions.
+  # -- Skip the check that image.tag and upgrade.from fit the data. It upgrades no data: upgrade.from does.
   allowMajorChange: false
 # -- Seconds that a restarted member must have been ready before the next one is restarted: time to be in the sync set again.
 # Kubernetes before 1.34 does not wait; mainstay.shim.othersWait does on every version.

@@ -5,7 +5,7 @@ import apiserver  # of test/kube
 
 # chart: its container, the version that is installed, its default, the next major, words of the refusal
 CHARTS = {
-    CHART: ("postgres", "15", "18", "17.2", "pg runs PostgreSQL 15, and these values want 17. Its data are of no use to another major version"),
+    CHART: ("postgres", "15", "18", "17.2", "pg runs PostgreSQL 15, and these values want 17. To upgrade its data: --set upgrade.from=15."),
     REDIS: ("redis", "7.0", "8.8", "8.6", "pg runs Redis 7, and these values want 8. A rolling update does it"),
     RABBITMQ: ("rabbitmq", "3-management", "4.2-management", "4.1-management", "pg runs RabbitMQ 3, and these values want 4. From 3.13"),
 }

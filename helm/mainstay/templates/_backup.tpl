@@ -92,13 +92,15 @@ Secrets of its own; otherwise for the agent).
 {{/*
 Annotations of pods that reach the storage. The identity webhooks of EKS and Azure put their token into every container that is not named here,
 each with its own separator. Containers that the user adds are not named; the same key in podAnnotations wins, also when it is empty.
-Dict: root, container (the server's). JSON.
+Dict: root, container (the server's), initContainers (more of the chart's; optional). JSON.
 */}}
 {{- define "mainstay.backup.podAnnotations" -}}
 {{- $out := dict -}}
 {{- if (include "mainstay.backup" .root | fromJson).url -}}
+{{- $names := list "mainstay-shim" "prepare" -}}
+{{- range .initContainers }}{{- $names = append $names .name -}}{{- end -}}
 {{- range $key, $separator := dict "eks.amazonaws.com/skip-containers" "," "azure.workload.identity/skip-containers" ";" -}}
-{{- $_ := set $out $key (dig $key (join $separator (list "mainstay-shim" "prepare" $.container)) ($.root.Values.podAnnotations | default dict)) -}}
+{{- $_ := set $out $key (dig $key (join $separator (append $names $.container)) ($.root.Values.podAnnotations | default dict)) -}}
 {{- end -}}
 {{- end -}}
 {{- toJson $out -}}

@@ -7,7 +7,7 @@ Top-level values read: backup, persistence, image.pullPolicy, and those of _plat
 and optionally
   shimArgs, environment, mounts         more for the server's container; environment as from mainstay.shim.environment
   prepare                               {script, mounts}: runs in the server's image before it
-  initContainers, volumes               more of them
+  initContainers, volumes               more of them; ownInitContainers if they are the chart's, which get no login of a cloud
   args                                  more options of `mainstay backup drill`
 */}}
 {{- define "mainstay.drill" -}}
@@ -40,7 +40,7 @@ spec:
       activeDeadlineSeconds: {{ int $d.timeout }}
       template:
         metadata:
-          {{- include "mainstay.jobPod.metadata" (dict "root" . "component" "drill" "annotations" (include "mainstay.backup.podAnnotations" (dict "root" . "container" $e.container) | fromJson)) | nindent 10 }}
+          {{- include "mainstay.jobPod.metadata" (dict "root" . "component" "drill" "annotations" (include "mainstay.backup.podAnnotations" (dict "root" . "container" $e.container "initContainers" $e.ownInitContainers) | fromJson)) | nindent 10 }}
         spec:
           {{- include "mainstay.jobPod.spec" . | nindent 10 }}
           # The storage's login without keys may trust this account.
@@ -62,7 +62,7 @@ spec:
               volumeMounts:
                 {{- toYaml $e.prepare.mounts | nindent 16 }}
             {{- end }}
-            {{- with $e.initContainers }}
+            {{- with concat ($e.ownInitContainers | default list) ($e.initContainers | default list) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
             - name: {{ $e.container }}

@@ -12,7 +12,7 @@ The generated Secrets of a database's chart. _secretsjob.tpl says how they are d
 
 {{/*
 All of them: the chart's own, the agents' certificate and the password of http.user. Dict: root, secrets (descriptions), workload (the file of the StatefulSet,
-statefulset.yaml when missing), container and record (of the server, for the checks before an upgrade; optional).
+statefulset.yaml when missing), container, record and inPlace (of the server, for the checks before an upgrade; optional).
 */}}
 {{- define "mainstay.secrets" -}}
 {{- $root := .root -}}

@@ -202,9 +202,10 @@ spec:
     {{- end }}
 {{- if .upgrade }}
 {{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-install,pre-upgrade" "release" (merge (dict "upgrade" .upgrade) $release)) .) }}
-{{- /* A rollback is the way out of an upgrade that went wrong. It is refused only where it would end half applied, or with two kinds of lock. */}}
+{{- /* A rollback is the way out of an upgrade that went wrong. It is refused only where it would end half applied, with two kinds of lock, or without the
+programs that a major upgrade needs. */}}
 {{- if not .ordinary }}
-{{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-rollback" "release" (merge (dict "upgrade" (pick .upgrade "name" "container" "lock" "sizes")) $release)) .) }}
+{{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-rollback" "release" (merge (dict "upgrade" (pick .upgrade "name" "container" "lock" "sizes" "inPlace")) $release)) .) }}
 {{- end }}
 {{- else }}
 {{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" $all "release" $release) .) }}

@@ -4,7 +4,7 @@ change. A change of the major with data there is refused, and told how. Where th
 */}}
 
 {{/*
-What is installed. Dict: root, container. JSON: {tag, binDir, engine, major, source}; {} when nothing is. Source: set (the StatefulSet); record, where that is gone: it
+What is installed. Dict: root, container. JSON: {tag, image, binDir, engine, major, previous, source}; {} when nothing is. Source: set (the StatefulSet); record, where that is gone: it
 was deleted to enlarge the volumes, or the release was uninstalled; first: volumes from before there were records, whose version was 0.1.0's default unless the
 values gave one; unknown: volumes that nothing tells about, since all Secrets are the user's own.
 */}}
@@ -25,6 +25,8 @@ values gave one; unknown: volumes that nothing tells about, since all Secrets ar
 {{- if eq .name $.container -}}
 {{- $_ := set $out "source" "set" -}}
 {{- $_ := set $out "tag" (ternary "" (regexFind ":[^:/]+$" .image | trimPrefix ":") (contains "@" .image)) -}}
+{{- $_ := set $out "image" .image -}}
+{{- with dig "spec" "template" "metadata" "annotations" "mainstay.io/previous" "" $set }}{{- $_ := set $out "previous" (fromJson .) -}}{{- end -}}
 {{- range .command -}}
 {{- if hasPrefix "--bin-dir=" . }}{{- $_ := set $out "binDir" (trimPrefix "--bin-dir=" .) -}}{{- end -}}
 {{- if hasPrefix "--engine=" . }}{{- $_ := set $out "engine" (trimPrefix "--engine=" .) -}}{{- end -}}
@@ -56,18 +58,19 @@ values gave one; unknown: volumes that nothing tells about, since all Secrets ar
 {{- end -}}
 {{- end -}}
 
-{{/* Annotations of objects that outlive the StatefulSet. Dict: image (of the values), tag, binDir and engine (optional). JSON. */}}
+{{/* Annotations of objects that outlive the StatefulSet. Dict: image (of the values), tag; optionally binDir, engine and previous (what upgrade.from names). JSON. */}}
 {{- define "mainstay.serverRecord" -}}
 {{- $server := dict "tag" (ternary .tag "" (empty .image.digest)) -}}
 {{- with .binDir }}{{- $_ := set $server "binDir" . -}}{{- end -}}
 {{- with .engine }}{{- $_ := set $server "engine" . -}}{{- end -}}
+{{- with .previous }}{{- $_ := set $server "previous" . -}}{{- end -}}
 {{- with include "mainstay.major" $server }}{{- $_ := set $server "major" . -}}{{- end -}}
 {{- toJson (dict "mainstay.io/server" (toJson $server)) -}}
 {{- end -}}
 
 {{/*
 What the Job of the Secrets compares with the cluster, so that what `lookup` refuses is refused without it, too. Dict: root, container, record
-(mainstay.serverRecord), set (the StatefulSet). JSON.
+(mainstay.serverRecord), set (the StatefulSet), inPlace (optional: what a chart that upgrades data in place wants). JSON.
 */}}
 {{- define "mainstay.upgradeChecks" -}}
 {{- $v := .root.Values -}}
@@ -81,7 +84,7 @@ What the Job of the Secrets compares with the cluster, so that what `lookup` ref
 {{- if not (or .root.Chart.IsRoot $v.fullnameOverride $v.nameOverride) -}}
 {{- $_ := set $out "otherName" (without (list .root.Release.Name (printf "%s-%s" .root.Release.Name .root.Chart.Name)) $out.name | first) -}}
 {{- end -}}
-{{- if not $strategy.allowMajorChange }}{{- $out = merge $out (pick (get .record "mainstay.io/server" | fromJson) "major" "engine") -}}{{- end -}}
+{{- if not $strategy.allowMajorChange }}{{- $out = merge $out (pick (get .record "mainstay.io/server" | fromJson) "major" "engine") (pick . "inPlace") -}}{{- end -}}
 {{- if and (eq $strategy.type "RollingUpdate") (not $strategy.allowDegraded) -}}
 {{- $out = merge $out (dict "podsHash" (get .set.metadata.annotations "mainstay.io/pod-template") "partition" (int $strategy.partition)) -}}
 {{- end -}}

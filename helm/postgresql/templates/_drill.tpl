@@ -2,6 +2,7 @@
 {{- define "postgresql.drill" -}}
 {{- $b := include "postgresql.backup" . | fromJson -}}
 {{- $nameless := include "postgresql.mayBeNameless" . -}}
+{{- $upgrade := include "postgresql.upgrade.pod" (dict "root" . "resources" $b.drill.resources) | fromJson -}}
 container: postgres
 image: {{ include "postgresql.image" . }}
 binDir: {{ include "postgresql.binDir" . | quote }}
@@ -14,6 +15,9 @@ prepare:
   script: {{ include "postgresql.writePasswd" . | quote }}
   mounts: [{name: passwords, mountPath: /etc/mainstay/passwords}]
 {{- end }}
+# The newest backup may be of either major version.
+ownInitContainers: {{ toJson $upgrade.initContainers }}
+shimArgs: {{ toJson $upgrade.shimArgs }}
 args:
   - --superuser={{ .Values.postgresql.superuser }}
   {{- if $b.drill.dump }}
@@ -29,7 +33,13 @@ mounts:
   {{- if $nameless }}
   - {name: passwords, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
   {{- end }}
+  {{- range $upgrade.mounts }}
+  - {{ toJson . }}
+  {{- end }}
 volumes:
+  {{- range $upgrade.volumes }}
+  - {{ toJson . }}
+  {{- end }}
   {{- if $nameless }}
   - name: passwords
     emptyDir: {medium: Memory, sizeLimit: 1Mi}

@@ -33,11 +33,9 @@
 {{- ternary (printf "/usr/lib/postgresql/%s/bin" ($major | default "18")) ($have.binDir | default "/usr/lib/postgresql/18/bin") (ne $major "") -}}
 {{- end -}}
 {{- end -}}
-{{- define "postgresql.record" -}}{{ include "mainstay.serverRecord" (dict "image" .Values.image "tag" (include "postgresql.tag" .) "binDir" (include "postgresql.binDir" .)) }}{{- end -}}
-{{- define "postgresql.refuseMajor" -}}
-{{- include "mainstay.refuseMajor" (dict "root" . "container" "postgres" "server" "PostgreSQL" "tag" (include "postgresql.tag" .) "binDir" (include "postgresql.binDir" .)
-  "newer" "Its data are of no use to another major version: install a second release with the new one and move them with pg_dump and pg_restore."
-  "older" "Its data are of no use to another major version.") -}}
+{{- define "postgresql.record" -}}
+{{- include "mainstay.serverRecord" (dict "image" .Values.image "tag" (include "postgresql.tag" .) "binDir" (include "postgresql.binDir" .)
+  "previous" (pick (include "postgresql.previous" . | fromJson) "from" "major")) -}}
 {{- end -}}
 {{- define "postgresql.passwordSecret" -}}{{ .Values.postgresql.existingSecret | default (printf "%s-passwords" (include "mainstay.fullname" .)) }}{{- end -}}
 
@@ -148,7 +146,8 @@
 {{- if ne .fullInterval "168h" }}{{- $_ := set $backup "full_interval" .fullInterval -}}{{- end -}}
 {{- if ne .dumps.interval "0s" }}{{- $_ := set $backup "dumps" .dumps -}}{{- end -}}
 {{- end -}}
-{{- toJson (merge (set (include "mainstay.backup.config" (dict "root" . "backup" $backup) | fromJson) "postgresql" $pg) (include "postgresql.source.config" . | fromJson)) -}}
+{{- toJson (merge (set (include "mainstay.backup.config" (dict "root" . "backup" $backup) | fromJson) "postgresql" $pg) (include "postgresql.source.config" . | fromJson)
+  (include "postgresql.upgrade.config" . | fromJson)) -}}
 {{- end -}}
 
 {{/* What a running member cannot take over: a change of it restarts the pods. */}}

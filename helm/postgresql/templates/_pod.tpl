@@ -9,6 +9,7 @@
 {{- $dataMount := include "postgresql.dataMount" . -}}
 {{- $walMount := include "postgresql.walMount" . -}}
 {{- $users := include "postgresql.users" . | fromJson -}}
+{{- $upgrade := include "postgresql.upgrade.pod" (dict "root" . "resources" .Values.resources "mounts" .Values.extraVolumeMounts) | fromJson -}}
 {{- $withPassword := dict -}}
 {{- range $name, $user := $users }}{{- if include "postgresql.hasPassword" $user }}{{- $_ := set $withPassword $name $user -}}{{- end -}}{{- end -}}
 initContainers:
@@ -44,6 +45,9 @@ initContainers:
   {{- with .Values.extraInitContainers }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
+  {{- with $upgrade.initContainers }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
   {{- $mounts := list
     (dict "name" "data" "mountPath" $dataMount)
     (dict "name" "socket" "mountPath" "/var/run/postgresql")
@@ -61,8 +65,8 @@ initContainers:
   {{- end }}
   {{- $mounts = concat $mounts $storage.mounts }}
   {{- include "mainstay.agent.container" (dict "root" . "databasePort" 5432 "mounts" $mounts
-    "env" (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
-      (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass"))) | nindent 2 }}
+    "env" (concat (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
+      (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass")) $upgrade.agentEnv)) | nindent 2 }}
 containers:
   - name: postgres
     image: {{ include "postgresql.image" . }}
@@ -71,6 +75,9 @@ containers:
       {{- include "mainstay.shim.command" (dict "root" . "binDir" (include "postgresql.binDir" .) "dataDir" (include "postgresql.dataDir" .) "paths" (compact (list "/etc/mainstay/passwords" $walMount))) | nindent 6 }}
       {{- with include "postgresql.initOption" . }}
       - {{ quote . }}
+      {{- end }}
+      {{- range $upgrade.shimArgs }}
+      - {{ . }}
       {{- end }}
     {{- with include "mainstay.shim.environment" (dict "env" $p.env "envFrom" $p.envFrom) }}
     {{- . | nindent 4 }}
@@ -104,6 +111,9 @@ containers:
       {{- end }}
       {{- range include "postgresql.initVolumes" . | fromYamlArray }}
       - {name: {{ .name }}, mountPath: /etc/mainstay/{{ .name }}, readOnly: true}
+      {{- end }}
+      {{- range $upgrade.mounts }}
+      - {{ toJson . }}
       {{- end }}
       {{- with .Values.extraVolumeMounts }}
       {{- toYaml . | nindent 6 }}
@@ -142,6 +152,9 @@ volumes:
     emptyDir: {medium: Memory{{ with .Values.shmSize }}, sizeLimit: {{ . }}{{ end }}}
   - name: tmp
     emptyDir: { {{- with .Values.tmpSize }}sizeLimit: {{ . }}{{ end -}} }
+  {{- range $upgrade.volumes }}
+  - {{ toJson . }}
+  {{- end }}
   {{- with .Values.extraVolumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

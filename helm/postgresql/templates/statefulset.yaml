@@ -1,2 +1,3 @@
+{{- $upgrade := include "postgresql.upgrade.pod" (dict "root" .) | fromJson -}}
 {{- include "mainstay.statefulSet" (dict "root" . "volumes" (include "postgresql.growth" .) "container" "postgres" "restartConfig" (include "postgresql.restartConfig" .) "pod" (include "postgresql.pod" .)
-  "podAnnotations" (include "mainstay.backup.podAnnotations" (dict "root" . "container" "postgres") | fromJson)) }}
+  "podAnnotations" (merge (include "mainstay.backup.podAnnotations" (dict "root" . "container" "postgres" "initContainers" $upgrade.initContainers) | fromJson) $upgrade.annotations)) }}
