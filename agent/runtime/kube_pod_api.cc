@@ -14,8 +14,6 @@ namespace {
 constexpr char kPodNameLabel[] = "statefulset.kubernetes.io/pod-name";
 // A selector cannot say "primary or standby_leader". This label changes in the same patch as the role's.
 constexpr char kLeaderLabel[] = "mainstay.io/leader";
-// Nor can it say "any role". A member that is held after an upgrade is ready, but has none and serves nobody.
-constexpr char kServesLabel[] = "mainstay.io/serves";
 constexpr size_t kMaxLabelsBytes = 1 << 16;
 
 // A label's key as the last part of a JSON pointer.
@@ -64,9 +62,7 @@ std::optional<std::string> KubePodApi::MountedRole() {
 absl::Status KubePodApi::SetRole(const std::string& pod, const std::string& role, MonoTime deadline) {
   const Json value = role.empty() ? Json(nullptr) : Json(role);
   const Json leader = role == "primary" || role == "standby_leader" ? Json("true") : Json(nullptr);
-  const Json serves = role.empty() ? Json(nullptr) : Json("true");
-  const Json labels = {{options_.role_label, value}, {kLeaderLabel, leader}, {kServesLabel, serves}};
-  const Json patch = {{"metadata", {{"labels", labels}}}};
+  const Json patch = {{"metadata", {{"labels", {{options_.role_label, value}, {kLeaderLabel, leader}}}}}};
   const kube::Result result =
       client_->Patch(Pod(pod), kube::PatchType::kMerge, patch, {.deadline = deadline});
   if (result.ok() && pod == options_.pod && labelled_uid_.empty())

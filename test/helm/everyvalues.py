@@ -159,8 +159,6 @@ class EveryValues:
                 kind = service["metadata"]["labels"]["mainstay.io/service"]
                 self.assertEqual(selector.pop("mainstay.io/role", None), {"primary": "primary", "replicas": "replica"}.get(kind))
                 self.assertEqual(selector.pop("mainstay.io/leader", None), {"source": "true"}.get(kind))
-                upgrades = "mainstay.io/previous" in workload["spec"]["template"]["metadata"]["annotations"]
-                self.assertEqual(selector.pop("mainstay.io/serves", None), "true" if upgrades and kind == "any" else None)
                 self.assertTrue(selector.items() <= labels.items())
                 self.assertEqual(service["spec"].get("publishNotReadyAddresses", False), kind in ("primary", "source", "members", "sentinel"))
                 self.assertEqual(service["spec"].get("clusterIP") == "None", service["metadata"]["name"] == headless)

@@ -2,7 +2,6 @@
 Services of a cluster: <cluster> (the primary; `client`, where there is none: every member that is ready), <cluster>-ro (replicas),
 <cluster>-r (any member), <cluster>-members (headless: names of the pods). Dict: root, port (of the database), portName, appProtocol,
 source (optional: the settings of <cluster>-source, which leads to the lock's holder also while the cluster follows another),
-mayHold (optional: true while a ready member may be held after a major upgrade, which <cluster>-r then leaves out),
 agentPort (optional: {name, port, service}: a port that every member's agent has for clients; its Service is <cluster>-<name>),
 ports (optional: list of {name, port}: more of the database's ports in the Services for clients), servicePort (optional: instead of what the values say), memberPorts (optional: list of
 {name, port}: more in the headless one). The agents' ports by their numbers: before Kubernetes 1.33 a Service does not find the names of a
@@ -65,8 +64,6 @@ spec:
     {{- end }}
     {{- if eq .key "source" }}
     mainstay.io/leader: "true"
-    {{- else if and (eq .key "any") $.mayHold }}
-    mainstay.io/serves: "true"
     {{- end }}
 {{- end }}
 {{- end }}

@@ -1,2 +1,1 @@
-{{- include "mainstay.services" (dict "root" . "port" 5432 "portName" "tcp-postgresql" "appProtocol" "tcp" "source" (include "postgresql.source.service" . | fromJson)
-  "mayHold" (not (empty (include "postgresql.previous" . | fromJson)))) }}
+{{- include "mainstay.services" (dict "root" . "port" 5432 "portName" "tcp-postgresql" "appProtocol" "tcp" "source" (include "postgresql.source.service" . | fromJson)) }}

@@ -88,9 +88,6 @@ TEST_F(PodApi, OnlyAHolderHasTheLabelThatAnotherSiteFollows) {
     EXPECT_THAT(api.SetRole("pg-0", role, In(5s)).ToString(), HasSubstr(R"("mainstay.io/leader":null)"));
   EXPECT_THAT(api.RemoveRoleLabel("pg-1", "primary", In(5s)).ToString(),
               HasSubstr(R"({"op":"remove","path":"/metadata/labels/mainstay.io~1leader"})"));
-  for (const char* role : {"primary", "replica"})
-    EXPECT_THAT(api.SetRole("pg-0", role, In(5s)).ToString(), HasSubstr(R"("mainstay.io/serves":"true")"));
-  EXPECT_THAT(api.SetRole("pg-0", "", In(5s)).ToString(), HasSubstr(R"("mainstay.io/serves":null)"));
 }
 
 TEST_F(PodApi, AServiceThatStaysPinnedIsNoMissingRight) {
