@@ -135,7 +135,8 @@ class Upgrade(unittest.TestCase):
     def test_to_the_end(self):
         w = self.w
         self.set(UP)
-        self.rolled()
+        # Not `rollout status`: the held member is not ready.
+        w.wait("three new pods", lambda: ["previous" in json.dumps(pod["spec"]) for pod in w.pods().values()] == [True] * 3, 300, 0.5)
         since = procs.now_ns()
         self.serves(18)
         say(f"the longest time without a write: {self.load.closed(since, procs.now_ns()):.1f} s")
