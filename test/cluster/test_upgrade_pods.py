@@ -46,6 +46,8 @@ class Upgrade(unittest.TestCase):
                               "drill": {"schedule": "0 4 * * 0"}}
         w.install()
         self.assertEqual(w.prepare(), [])
+        # Debian's 15 may be a later minor release than the stand-in of 18, which then rejects an option that it gives every column.
+        w.kubectl("exec", w.primary(), "-c", "postgres", "--", "psql", "-U", "postgres", "app", "-c", "UPDATE pg_attribute SET attoptions = NULL WHERE attrelid >= 16384")
         self.load = w.load()
         self.load.pause = self.load.fresh_pause = self.load.beside_pause = 0.1
         self.addCleanup(self.load.start().stop)
@@ -75,7 +77,7 @@ class Upgrade(unittest.TestCase):
     def serves(self, major):
         """Waits until every client writes to that version."""
         w = self.w
-        w.wait(f"PostgreSQL {major}", lambda: int(w.engine.sql(w, w.service, "SHOW server_version_num", "n1")[0][0]) // 10000 == major, 180, 0.5)
+        w.wait(f"PostgreSQL {major}", lambda: int(w.engine.sql(w, w.service, "SHOW server_version_num", "n1")[0][0]) // 10000 == major, 100, 0.5)
         since = procs.now_ns()
         w.wait("writes of every client", lambda: self.load.recovered(since))
         say(f"{major} serves")
@@ -151,7 +153,7 @@ class Upgrade(unittest.TestCase):
         self.agent("upgrade", "--finish")
         w.wait_well()
         self.agent("status")
-        self.helm("upgrade", Both().chart, "-f", os.path.join(w.bed.layout.dir, "values.json"), "--set-string", "image.tag=18")
+        self.set("upgrade.from=")
         self.rolled()
         self.assertNotIn("previous", json.dumps([pod["spec"] for pod in w.pods().values()]))
         self.serves(18)
