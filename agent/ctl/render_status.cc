@@ -146,7 +146,7 @@ std::string SourceText(const Cluster& cluster) {
   const std::string& address = source.address();
   if (address.empty())
     return "this cluster follows a source, but none is configured: set source.address, or run `mainstay "
-           "promote`";
+           "promote --accept-loss`";
   if (source.handed_over())
     return absl::StrCat("handed over to ", address, ", and waiting for its promotion");
   if (cluster.follows() && !cluster.leader_answers)

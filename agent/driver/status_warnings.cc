@@ -121,8 +121,9 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
               "No site accepts writes: the source has handed over. Run `mainstay promote` here, or `mainstay "
               "demote` to hand back.");
   } else if (v->source->handed_over && source.state != SourceState::kWritable) {
-    rpc::Warn(v, Topic::kWrites,
-              "This cluster has handed over, and has not seen the source accept writes since. Promote it.");
+    rpc::Warn(
+        v, Topic::kWrites,
+        "This cluster has handed over, and has not seen the source accept writes since. Promote the source.");
   }
   if (!s.set->has_source || !site.following || source.streaming) return;
   const bool failed = extras.failure.operation == "follow_source";

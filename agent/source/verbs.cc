@@ -1,7 +1,6 @@
 #include "agent/source/verbs.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,6 +14,7 @@
 #include "agent/backup/verbs/private_shim.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/base/user.h"
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/source_check.h"
 #include "lib/engine/postgres/source_prepare.h"
@@ -122,13 +122,6 @@ class ShimForCheck {
   std::optional<shim::Client> client_;
 };
 
-bool HasPasswdEntry() {
-  passwd entry{};
-  passwd* found = nullptr;
-  char buffer[4096];
-  return getpwuid_r(geteuid(), &entry, buffer, sizeof buffer, &found) == 0 && found != nullptr;
-}
-
 int Report(const postgres::SourceCheckResult& result, const Program& program) {
   if (!result.server.empty()) *program.out << "source: " << result.server << "\n";
   int problems = 0, warnings = 0, unchecked = 0;
@@ -155,9 +148,9 @@ absl::StatusOr<int> Check(const agent::Config& config, const postgres::Options& 
   ShimForCheck programs;
   const absl::StatusOr<shim::Client*> shim = programs.Open(config);
   const engine::Canceller canceller;
-  return Report(postgres::CheckSource(
-                    {options, options.settings, canceller, !HasPasswdEntry(), shim, programs.data_dir()},
-                    BootClock().Now() + timeout),
+  return Report(postgres::CheckSource({options, options.settings, canceller, UserName(geteuid()).empty(),
+                                       shim, programs.data_dir()},
+                                      BootClock().Now() + timeout),
                 program);
 }
 

@@ -109,6 +109,8 @@ class Backups(SourceCase):
             writer.wait(f"{writer.name} can restore the present", restorable, 120, 0.5)
             writer.wait("the follower keeps no WAL for its archive", lambda site=writer.other: {m.superuser(slots) for m in site.members} == {"0"}, 60, 0.5)
             writer.other.wait_green()
+            for m in writer.other.members:
+                self.assertIn("until it is promoted", writer.other.local_verb("backup", member=m, check=False).stderr)
             if not last:
                 writer, _ = swap(load, writer)
         assert_nothing_lost(load, *sites.members)

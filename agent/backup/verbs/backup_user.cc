@@ -1,7 +1,6 @@
 #include "agent/backup/verbs/backup_user.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/base/user.h"
 #include "lib/net/url.h"
 
 namespace mainstay::ctl {
@@ -17,11 +17,8 @@ namespace {
 
 // As sudo takes it.
 std::string NameOfUser(uid_t uid) {
-  passwd entry{};
-  passwd* found = nullptr;
-  char buffer[4096];
-  if (getpwuid_r(uid, &entry, buffer, sizeof buffer, &found) == 0 && found != nullptr) return entry.pw_name;
-  return absl::StrCat("'#", uid, "'");
+  const std::string name = UserName(uid);
+  return name.empty() ? absl::StrCat("'#", uid, "'") : name;
 }
 
 // `path`, or else the nearest folder above it that this user can look at.

@@ -24,14 +24,23 @@
 #include "lib/backup/postgres/server/make_backup.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
 #include "lib/backup/postgres/verify.h"
+#include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/conf/conf.h"
 #include "lib/engine/postgres/datadir/datadir.h"
 
 namespace mainstay::ctl {
 namespace {
 
 // ---- backup ----
+
+// By the role that the agent last gave the local database. Unreadable files are reported by the backup itself.
+bool FollowsSource(const std::string& data_dir) {
+  namespace postgres = engine::postgres;
+  const auto conf = ReadFile(absl::StrCat(data_dir, "/", postgres::kConfName), postgres::kMaxConfBytes);
+  return postgres::ParseRole(conf.value_or("")).value_or(postgres::RoleState{}).following;
+}
 
 absl::StatusOr<backup::MakeBackup::Options> MakeOptions(const BackupFlags& flags, const Archive& archive) {
   backup::MakeBackup::Options out;
@@ -43,6 +52,10 @@ absl::StatusOr<backup::MakeBackup::Options> MakeOptions(const BackupFlags& flags
     out.max_rate = flags.rate;
   } else {
     const agent::PostgresqlConfig& p = archive.config->postgresql;
+    if (FollowsSource(p.data_dir)) {
+      return absl::FailedPreconditionError(
+          "this cluster follows a source, and makes no backups until it is promoted; back up the source");
+    }
     out.server = {p.socket_dir, p.port, p.superuser, p.password_file};
     out.max_rate = p.clone_rate_bytes;
   }

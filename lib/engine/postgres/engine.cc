@@ -1,6 +1,5 @@
 #include "lib/engine/postgres/engine.h"
 
-#include <pwd.h>
 #include <unistd.h>
 
 #include <memory>
@@ -9,20 +8,12 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/base/user.h"
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/sql/names.h"
 
 namespace mainstay::engine::postgres {
 namespace {
-
-// The server's peer authentication does the same lookup, so it cannot work without a passwd entry.
-std::string OsUser() {
-  passwd entry{};
-  passwd* found = nullptr;
-  char buffer[4096];
-  if (getpwuid_r(geteuid(), &entry, buffer, sizeof buffer, &found) != 0 || found == nullptr) return "";
-  return found->pw_name;
-}
 
 absl::Status CheckOptions(const Options& o) {
   const auto wrong = [](absl::string_view what) { return absl::InvalidArgumentError(std::string(what)); };
@@ -65,7 +56,7 @@ absl::StatusOr<std::unique_ptr<PostgresEngine>> PostgresEngine::Create(Options o
 
 PostgresEngine::PostgresEngine(Options options)
     : options_(std::move(options)),
-      os_user_(OsUser()),
+      os_user_(UserName(geteuid())),  // the server's peer authentication does the same lookup
       dir_(options_.data_dir, options_.member),
       shim_(options_.shim_socket),
       binaries_(dir_, shim_),

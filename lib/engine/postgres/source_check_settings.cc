@@ -6,9 +6,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf/conf.h"
 #include "lib/engine/postgres/source_check_survey.h"
+#include "lib/engine/postgres/source_link.h"
 #include "lib/engine/postgres/sql/site_text.h"
 
 namespace mainstay::engine::postgres {
@@ -58,20 +60,6 @@ constexpr char kSourceLeftovers[] =
     " WHERE slot_type = 'logical' AND NOT temporary),"
     " (SELECT count(subenabled) FROM pg_subscription WHERE subenabled)";
 
-constexpr absl::string_view kTakenFromSource[] = {"timezone",
-                                                  "log_timezone",
-                                                  "datestyle",
-                                                  "intervalstyle",
-                                                  "default_text_search_config",
-                                                  "lc_monetary",
-                                                  "lc_numeric",
-                                                  "lc_time",
-                                                  "search_path",
-                                                  "wal_level",
-                                                  "max_connections",
-                                                  "max_worker_processes",
-                                                  "max_prepared_transactions",
-                                                  "max_locks_per_transaction"};
 // Prefixes of what belongs to the source's machine, or what Mainstay presets for its own work.
 constexpr absl::string_view kOfTheSourcesMachine[] = {"mainstay.",
                                                       "ssl",
@@ -88,7 +76,6 @@ constexpr absl::string_view kOfTheSourcesMachine[] = {"mainstay.",
                                                       "log_file",
                                                       "log_rotation_",
                                                       "log_truncate_",
-                                                      "max_wal_senders",
                                                       "max_replication_slots",
                                                       "superuser_reserved_connections",
                                                       "reserved_connections",
@@ -103,9 +90,10 @@ constexpr absl::string_view kOfTheSourcesMachine[] = {"mainstay.",
 bool StaysBehind(const std::string& name, const std::string& value) {
   const std::string lower = absl::AsciiStrToLower(name);
   if (ReasonOfProtected(lower) != nullptr) return false;
-  if (std::find(std::begin(kTakenFromSource), std::end(kTakenFromSource), lower) !=
-      std::end(kTakenFromSource))
-    return false;
+  for (const char* array : {kKeptSettings, kStandbyLimits}) {
+    for (const absl::string_view kept : absl::StrSplit(array, absl::ByAnyChar("{,}")))
+      if (absl::EqualsIgnoreCase(kept, name)) return false;
+  }
   for (const absl::string_view prefix : kOfTheSourcesMachine)
     if (absl::StartsWith(lower, prefix)) return false;
   // initdb writes these, and Mainstay the last.

@@ -22,14 +22,10 @@ using std::chrono::seconds;
 // Of the steps that copy no data. No probe runs meanwhile.
 constexpr Duration kStepTimeout = seconds(25);
 
-// What applications rely on without setting it, and what lets the source follow this cluster in turn: the limits,
-// and wal_level, since its logical slots crash it on WAL of a lower level. Its other settings name its files,
-// its archive and its hardware.
-constexpr char kKeptSettings[] =
+constexpr char kReadKeptSettings[] =
     "SELECT name, setting FROM pg_catalog.pg_settings"
     " WHERE source OPERATOR(pg_catalog.=) ANY ('{configuration file,command line}')"
-    " AND name OPERATOR(pg_catalog.=) ANY ('{TimeZone,log_timezone,DateStyle,IntervalStyle,"
-    "default_text_search_config,lc_monetary,lc_numeric,lc_time,search_path,wal_level}')"
+    " AND name OPERATOR(pg_catalog.=) ANY ($2::pg_catalog.text[])"
     " OR name OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[])";
 
 MonoTime Soon(MonoTime deadline, Duration at_most) { return std::min(deadline, BootClock().Now() + at_most); }
@@ -77,8 +73,8 @@ absl::Status SourceFollower::ReadSettings(Target* target, MonoTime deadline) {
                 [](const auto& option) { return option.first == "options"; });  // they hide the source's
   Connection session(&instance_.canceller);
   MAINSTAY_RETURN_IF_ERROR(session.Connect(login, Soon(deadline, kStepTimeout)));
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
-                            session.Query(kKeptSettings, {kStandbyLimits}, Soon(deadline, kStepTimeout)));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, session.Query(kReadKeptSettings, {kStandbyLimits, kKeptSettings},
+                                                           Soon(deadline, kStepTimeout)));
   target->own_conf = "# As the source had them. postgresql.parameters overrides them.\n";
   for (int i = 0; i < rows.size(); ++i) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::string value, QuoteConf(rows.text(i, 1)));

@@ -16,6 +16,13 @@ namespace mainstay::engine::postgres {
 inline constexpr char kStandbyLimits[] =
     "{max_connections,max_worker_processes,max_wal_senders,max_prepared_transactions,max_locks_per_"
     "transaction}";
+// What a copy keeps of the source's settings, besides those limits: what applications rely on without setting it,
+// and wal_level, since the source's logical slots crash it on WAL of a lower level once it follows this cluster.
+// Its other settings name its files, its archive and its hardware.
+inline constexpr char kKeptSettings[] =
+    "{TimeZone,log_timezone,DateStyle,IntervalStyle,default_text_search_config,lc_monetary,lc_numeric,lc_"
+    "time,"
+    "search_path,wal_level}";
 
 struct SourceAnswer {
   election::SourceReport report;
