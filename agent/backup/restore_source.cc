@@ -91,11 +91,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
   MAINSTAY_ASSIGN_OR_RETURN(const backup::Catalog catalog, backup::ReadCatalogOf(store.get(), name, until));
   MAINSTAY_ASSIGN_OR_RETURN(const backup::RestorePlan plan,
                             backup::PlanRestore(store.get(), catalog, r.time_ms, until));
-  if (const int wanted = plan.backup.server_version / 10000; wanted != major) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the backup ", plan.backup.id, " is of PostgreSQL ", wanted, ", and ", major,
-                     " runs here: start with that version (Helm: --set image.tag=", wanted, ")"));
-  }
+  MAINSTAY_RETURN_IF_ERROR(CheckMajorOfBackup(plan.backup, major));
   Log(mainstay::LogLevel::kInfo, "backup", "bootstrapping from another cluster's backup",
       {{"cluster", r.cluster},
        {"backup", plan.backup.id},
@@ -103,18 +99,36 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
   if (!plan.lost.empty())
     Log(mainstay::LogLevel::kError, "backup", "later writes cannot be restored", {{"why", plan.lost}});
   backup::Restore restore(plan, dir, store.get(), RestoreWorkDir(config.postgresql.data_dir));
-  MAINSTAY_RETURN_IF_ERROR(ResumeOrClear(restore));
+  MAINSTAY_RETURN_IF_ERROR(UnpackBackup(plan, &restore, store.get(), wal_folder, say));
+  return restore.Settings();
+}
+
+}  // namespace
+
+absl::Status CheckMajorOfBackup(const backup::BackupInfo& backup, int major) {
+  const int wanted = backup.server_version / 10000;
+  if (wanted == major) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the backup ", backup.id, " is of PostgreSQL ", wanted, ", and ", major,
+                   " runs here: start with that version (Helm: --set image.tag=", wanted, ")"));
+}
+
+absl::Status UnpackBackup(const backup::RestorePlan& plan, backup::Restore* restore,
+                          store::ObjectStore* store, const std::string& wal_folder,
+                          const std::function<bool(std::string)>& say) {
+  MAINSTAY_RETURN_IF_ERROR(ResumeOrClear(*restore));
   const MonoTime begun = BootClock().Now();
-  MAINSTAY_RETURN_IF_ERROR(restore.Fetch([&](const backup::RestoreProgress& now) {
-    const bool wanted =
-        say(absl::StrCat(now.doing, " of ", r.cluster, ", ", now.stored_bytes >> 20, " of ", now.of >> 20,
-                         " MB", TimeLeft(now, restore.kept_bytes(), BootClock().Now() - begun)));
+  MAINSTAY_RETURN_IF_ERROR(restore->Fetch([&](const backup::RestoreProgress& now) {
+    const bool wanted = say(absl::StrCat(now.doing, " of ", plan.archive.cluster, ", ",
+                                         now.stored_bytes >> 20, " of ", now.of >> 20, " MB",
+                                         TimeLeft(now, restore->kept_bytes(), BootClock().Now() - begun)));
     if (!wanted) store->Interrupt();
   }));
-  MAINSTAY_RETURN_IF_ERROR(backup::CheckNewTablespaces(plan, restore));
-  if (const std::string warning = restore.Warning(); !warning.empty())
+  MAINSTAY_RETURN_IF_ERROR(backup::CheckNewTablespaces(plan, *restore));
+  if (const std::string warning = restore->Warning(); !warning.empty())
     Log(mainstay::LogLevel::kError, "backup", "the restored data are not all usable", {{"why", warning}});
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> dropped, backup::DropInheritedSettings(dir));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> dropped,
+                            backup::DropInheritedSettings(restore->dir()));
   if (!dropped.empty()) {
     Log(mainstay::LogLevel::kWarn, "backup",
         "settings of the cluster that was backed up are turned off; set this cluster's own in "
@@ -122,13 +136,11 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
         {{"parameters", absl::StrJoin(dropped, " ")}});
   }
   // The replay of CREATE TABLESPACE stops the server if the folder is missing, as on a new volume.
-  for (const auto& [folder, position] : restore.scan()->tablespaces())
+  for (const auto& [folder, position] : restore->scan()->tablespaces())
     if (position >= plan.backup.start && !folder.empty()) MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));
-  if (!wal_folder.empty()) MAINSTAY_RETURN_IF_ERROR(engine::postgres::LinkWal(dir, wal_folder));
-  return restore.Settings();
+  if (!wal_folder.empty()) MAINSTAY_RETURN_IF_ERROR(engine::postgres::LinkWal(restore->dir(), wal_folder));
+  return absl::OkStatus();
 }
-
-}  // namespace
 
 void BootstrapFromArchive(const Config& config, engine::postgres::Options* options) {
   options->drop_unfinished_restore = [dir = config.postgresql.data_dir] { DropUnfinishedRestore(dir); };

@@ -5,13 +5,24 @@
 #ifndef MAINSTAY_AGENT_BACKUP_RESTORE_SOURCE_H_
 #define MAINSTAY_AGENT_BACKUP_RESTORE_SOURCE_H_
 
+#include <functional>
+#include <string>
+
 #include "agent/config/config.h"
+#include "lib/backup/postgres/restore.h"
 #include "lib/engine/postgres/conf/options.h"
 
 namespace mainstay::agent {
 
 // Sets Options::restore and Options::restored, or leaves them empty.
 void BootstrapFromArchive(const Config& config, engine::postgres::Options* options);
+
+// The steps that the copy of a source's archive shares with it.
+absl::Status CheckMajorOfBackup(const backup::BackupInfo& backup, int major);
+// Fetches the data, or the rest of them, and drops the settings that belong to the cluster that was backed up.
+absl::Status UnpackBackup(const backup::RestorePlan& plan, backup::Restore* restore,
+                          store::ObjectStore* store, const std::string& wal_folder,
+                          const std::function<bool(std::string)>& say);
 
 }  // namespace mainstay::agent
 

@@ -34,16 +34,6 @@ constexpr Duration kLeaderCheckInterval = std::chrono::seconds(1);  // whether t
 constexpr Duration kKeepWalInterval = std::chrono::seconds(5);
 constexpr Duration kKeepPatience = std::chrono::seconds(30);  // timeout of one request to the primary
 
-backup::WalArchiver::Options ArchiverOptions(const Config& config) {
-  const std::string& data = config.postgresql.data_dir;
-  return {.cluster = config.cluster,
-          .wal_dir = data + "/pg_wal",
-          .spool_dir = DirName(data),
-          .kept_dir = backup::UnarchivedWalDir(data),
-          .recipients = backup::ParseRecipients(config.backup.recipients).value(),  // checked with the rest
-          .idle_interval = config.backup.idle_interval};
-}
-
 backup::ServerLogin Login(const PostgresqlConfig& p) {
   return {.host = p.socket_dir, .port = p.port, .user = p.superuser, .password_file = p.password_file};
 }
@@ -79,6 +69,17 @@ std::optional<SlotCopy> FindSlotCopy(const std::string& data_dir) {
 }
 
 }  // namespace
+
+backup::WalArchiver::Options ArchiverOptions(const Config& config) {
+  const std::string& data = config.postgresql.data_dir;
+  return {.cluster = config.cluster,
+          .wal_dir = data + "/pg_wal",
+          .spool_dir = DirName(data),
+          .kept_dir = backup::UnarchivedWalDir(data),
+          .recipients = backup::ParseRecipients(config.backup.recipients).value(),  // checked with the rest
+          .idle_interval = config.backup.idle_interval,
+          .from_fork = !config.source.storage.cluster.empty()};
+}
 
 struct WalArchive::Shared : BackgroundThread {
   Shared(const Config& c, StatusSource l) : config(c), look(std::move(l)), primary(Login(c.postgresql)) {}

@@ -22,6 +22,8 @@
 
 namespace mainstay::agent {
 
+backup::WalArchiver::Options ArchiverOptions(const Config& config);
+
 class WalArchive : public Archiver {
  public:
   WalArchive(const Config& config, StatusSource look);

@@ -65,7 +65,7 @@ election::Settings ToSettings(const v1::AgentConfig& m) {
   s.takeover =
       e.takeover() == v1::Election::TAKEOVER_LEASE ? election::Takeover::kLease : election::Takeover::kQuorum;
   s.failsafe = e.failsafe();
-  s.has_source = !ConvertSource(m).addresses.empty();
+  s.has_source = ConvertSource(m).configured();
   s.bootstrap_resumes = s.has_source || !m.restore().cluster().empty();
   return s;
 }

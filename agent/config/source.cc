@@ -3,9 +3,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "agent/config/check.h"
 #include "agent/config/section.h"
 #include "lib/engine/postgres/sql/conninfo.h"
+#include "lib/store/object_store.h"
 #include "mainstay/v1/config.pb.h"
 
 namespace mainstay::agent {
@@ -23,10 +25,72 @@ std::vector<std::string> Addresses(const v1::Source& source) {
   return out;
 }
 
+engine::postgres::SourceStorage StorageOf(const v1::AgentConfig& m) {
+  const v1::Source& s = m.source();
+  if (s.cluster().empty()) return {};
+  if (!s.url().empty()) return {s.cluster(), s.url(), s.credentials(), s.ca(), s.identity()};
+  return {s.cluster(), m.backup().url(), m.backup().credentials(), m.backup().ca(), s.identity()};
+}
+
+// Parameters such as the region may differ for the same place.
+bool SamePlace(absl::string_view a, absl::string_view b) {
+  const auto place = [](absl::string_view url) {
+    const std::pair<absl::string_view, absl::string_view> parts =
+        absl::StrSplit(url, absl::MaxSplits('?', 1));
+    std::string out(absl::StripSuffix(parts.first, "/"));
+    for (const absl::string_view parameter : absl::StrSplit(parts.second, '&'))
+      if (absl::StartsWith(parameter, "endpoint=")) absl::StrAppend(&out, " ", parameter);
+    return out;
+  };
+  return place(a) == place(b);
+}
+
+void CheckArchive(const v1::AgentConfig& m, const AddProblem& add) {
+  const v1::Source& s = m.source();
+  const engine::postgres::SourceStorage storage = StorageOf(m);
+  if (!EngineOf(m).has_source || EngineOf(m).has_stream)
+    return add("source.cluster", s.cluster(), "is for PostgreSQL only", "remove it");
+  if (!s.address().empty())
+    add("source.cluster", s.cluster(), "cannot be used with source.address", "remove one of them");
+  if (!m.restore().cluster().empty()) {
+    add("restore.cluster", m.restore().cluster(),
+        "cannot be used with source.cluster, which a new cluster copies", "remove one of them");
+  }
+  if (s.tls() != "verify-full") add("source.tls", s.tls(), "is for source.address only", "remove it");
+  const std::vector<std::string> name = absl::StrSplit(s.cluster(), '/');
+  if (name.size() > 2 || !store::IsObjectName(s.cluster()))
+    add("source.cluster", s.cluster(), "names no archive", "write it as pg, or as pg/20261224t001500z_7f3a");
+  for (const auto& [path, value] :
+       {std::pair("source.credentials", s.credentials()), {"source.ca", s.ca()}}) {
+    if (value.empty()) continue;
+    CheckAbsolute(path, value, "the storage's files", add);
+    if (s.url().empty()) add(path, value, "needs source.url", "add that, or remove this");
+  }
+  if (!s.identity().empty())
+    CheckAbsolute("source.identity", s.identity(), "the file of the private key", add);
+  if (storage.url.empty())
+    return add("source.url", "", "is needed for source.cluster", "write that cluster's backup.url");
+  if (const absl::Status good = store::OpenObjectStore({storage.url, storage.credentials, ""}).status();
+      !good.ok())
+    add("source.url", storage.url, absl::StrCat("cannot be used: ", good.message()),
+        "see docs/BACKUP_STORAGE.md");
+  if (name[0] == m.cluster() && SamePlace(storage.url, m.backup().url())) {
+    add("source.cluster", s.cluster(), "is this cluster's own archive",
+        "give the two clusters different names, or different values of backup.url");
+  }
+}
+
 }  // namespace
 
 void CheckSource(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Source& source = m.source();
+  if (!source.cluster().empty()) return CheckArchive(m, add);
+  for (const auto& [path, value] : {std::pair("source.url", source.url()),
+                                    {"source.credentials", source.credentials()},
+                                    {"source.identity", source.identity()}}) {
+    if (!value.empty())
+      add(path, "", "needs source.cluster", "name the cluster whose archive it is, or remove this");
+  }
   const std::vector<std::string> addresses = Addresses(source);
   if (addresses.empty()) {
     if (!source.ca().empty())
@@ -66,6 +130,7 @@ void CheckSource(const v1::AgentConfig& m, const AddProblem& add) {
 }
 
 engine::postgres::SourceOptions ConvertSource(const v1::AgentConfig& m) {
+  if (!m.source().cluster().empty()) return {.storage = StorageOf(m)};
   return {Addresses(m.source()), m.source().tls(), m.source().ca()};
 }
 

@@ -13,7 +13,8 @@ namespace mainstay::convert {
 namespace {
 
 constexpr char kNoStream[] =
-    "a cluster follows only a server that it can stream from; this one starts empty, and takes writes";
+    "a cluster follows only a server that it can stream from, or a Mainstay archive, which those of Barman, "
+    "WAL-E and WAL-G are not; this one starts empty, and takes writes";
 
 // libpq takes several hosts with commas.
 bool TakeAddress(Conversion* c, Field host, Field port) {
@@ -95,7 +96,7 @@ bool TakeCnpgExternal(Conversion* c, Field spec, Field name) {
     c->Apply(external, R"(
 connectionParameters.user connectionParameters.password connectionParameters.dbname password sslCert sslKey
   | differs | the link logs in as postgresql.replicationRole, with a password; see `mainstay source prepare`
-barmanObjectStore plugin | no | the cluster follows by the stream alone, and reads no archive
+barmanObjectStore plugin | no | this is not a Mainstay archive, so the cluster follows by the stream alone
 )");
     Refuse(parameters, "the link takes no other parameter");
     return true;
@@ -111,7 +112,7 @@ void TakeZalandoStandby(Conversion* c, Field standby) {
   c->Remark(Verdict::kChanged, "sslmode", "the source's certificate is verified; see source.tls");
   AskForAuthority(c);
   c->Apply(standby, R"(
-s3_wal_path gs_wal_path | no | the cluster follows by the stream alone, and reads no archive
+s3_wal_path gs_wal_path | no | this is not a Mainstay archive, so the cluster follows by the stream alone
 standby_primary_slot_name | no | the cluster does not use this slot; drop it at the source once nothing else does
 )");
 }

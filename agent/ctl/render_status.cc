@@ -121,6 +121,10 @@ std::string DurabilityLine(const Cluster& cluster) {
   return Printable(out);
 }
 
+std::string When(const google::protobuf::Timestamp& t) {
+  return FormatUtcMillis(t.seconds() * 1000 + t.nanos() / 1000000);
+}
+
 const char* SourceDoing(v1::SourceState state) {
   switch (state) {
     case v1::SOURCE_STATE_UNREACHABLE:
@@ -157,18 +161,18 @@ std::string SourceText(const Cluster& cluster) {
     return absl::StrCat(address, " ", doing, source.state() == v1::SOURCE_STATE_WRITABLE ? " too" : "",
                         "; this cluster does not follow it");
   }
-  std::string out = absl::StrCat("follows ", address, source.streaming() ? ", streaming" : ", not streaming");
+  std::string out = absl::StrCat("follows ", address, source.streaming() ? ", " : ", not ",
+                                 source.archive() ? "replaying" : "streaming");
   if (source.has_lag_bytes()) {
     absl::StrAppend(&out, ", ", source.lag_bytes() == 0 ? "no lag" : Bytes(source.lag_bytes()) + " behind");
   } else if (source.streaming()) {
     absl::StrAppend(&out, ", lag not known");
   }
+  if (source.has_archived_until()) absl::StrAppend(&out, "; archived until ", When(source.archived_until()));
+  if (source.archive() && source.state() == v1::SOURCE_STATE_UNREACHABLE)
+    return out + "; the archive cannot be read";
   if (source.state() != v1::SOURCE_STATE_WRITABLE) absl::StrAppend(&out, "; the source ", doing);
   return out;
-}
-
-std::string When(const google::protobuf::Timestamp& t) {
-  return FormatUtcMillis(t.seconds() * 1000 + t.nanos() / 1000000);
 }
 
 // Describes the writes lost in a failover, as far as they are known.

@@ -128,7 +128,8 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
   if (!s.set->has_source || !site.following || source.streaming) return;
   const bool failed = extras.failure.operation == "follow_source";
   rpc::Warn(v, Topic::kOther,
-            "This cluster does not stream from its source: " +
+            (source.archive ? "This cluster does not advance in its source's archive: "
+                            : "This cluster does not stream from its source: ") +
                 (failed ? extras.failure.detail : "if this lasts, run `mainstay source check`") + ".");
 }
 

@@ -164,7 +164,9 @@ std::optional<rpc::SourceView> Source(const State& s, const engine::Details& det
       .following = site.following,
       .handed_over = site.following && site.end != 0 && (!site.successor.empty() || awaits_other),
       .state = source.state,
-      .streaming = source.streaming};
+      .streaming = source.streaming,
+      .archive = source.archive,
+      .archived_ms = source.archived_ms};
   // After a fork the positions are of two logs.
   const bool same_log = source.streaming || !s.db.streaming_from.empty();
   if (site.following && source.offset != 0 && same_log)

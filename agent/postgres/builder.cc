@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/backup/restore_source.h"
+#include "agent/backup/source_archive.h"
 #include "agent/config/queries.h"
 #include "agent/driver/incarnation.h"
 #include "agent/postgres/wal_warnings.h"
@@ -84,14 +85,20 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
 absl::StatusOr<BuiltEngine> BuildPostgres(const Config& config, Outputs* outputs) {
   auto refused = std::make_shared<engine::RefusedWrites>();
   auto last_error = std::make_shared<LastError>();
-  MAINSTAY_ASSIGN_OR_RETURN(auto postgres, engine::postgres::PostgresEngine::Create(PostgresOptions(
-                                               config, outputs->audit(), refused, last_error)));
+  engine::postgres::Options options = PostgresOptions(config, outputs->audit(), refused, last_error);
+  const auto archive =
+      config.source.storage.cluster.empty() ? nullptr : std::make_shared<FollowedArchive>(config);
+  options.source.archive = archive;
+  MAINSTAY_ASSIGN_OR_RETURN(auto postgres, engine::postgres::PostgresEngine::Create(std::move(options)));
   outputs->WatchLog([refused, last_error](const audit::DatabaseLine& line) {
     if (line.sqlstate == kReadOnlyTransaction) refused->Add(line.pid);
     if (line.user.empty() && audit::SeverityOf(line) == audit::LogSeverity::kError)
       last_error->Set(line.message.head());
   });
-  return Built(std::move(postgres), PostgresSettings);
+  return Built(std::move(postgres), [archive](const Config& next) {
+    if (archive != nullptr) archive->Configure(next);
+    return PostgresSettings(next);
+  });
 }
 
 EngineDeadlines PostgresDeadlines(const Config& config) {

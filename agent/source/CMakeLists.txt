@@ -1,3 +1,3 @@
 # The work of `mainstay source check` and `mainstay source prepare`.
-mainstay_library(NAME source_verbs SOURCES verbs.cc
-  DEPS mainstay::ctl PRIVATE_DEPS mainstay::backup_verbs mainstay::engine_postgres)
+mainstay_library(NAME source_verbs SOURCES archive_check.cc verbs.cc
+  DEPS mainstay::ctl PRIVATE_DEPS mainstay::agent_backup mainstay::backup_verbs mainstay::engine_postgres)

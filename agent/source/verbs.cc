@@ -12,12 +12,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/private_shim.h"
+#include "agent/source/archive_check.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/user.h"
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/source_check.h"
 #include "lib/engine/postgres/source_prepare.h"
+#include "lib/engine/postgres/wal/controldata.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -32,6 +34,7 @@ postgres::Options SourceVerbOptions(const agent::Config& config) {
   postgres::Options o;
   o.member = config.name;
   o.data_dir = p.data_dir;
+  o.wal_dir = p.wal_dir;
   o.password_file = p.password_file;
   o.password_source = p.password_source;
   o.superuser = p.superuser;
@@ -64,6 +67,10 @@ absl::StatusOr<postgres::Passwords> FuturePasswords(postgres::Options options, c
 }
 
 absl::Status Prepare(const postgres::Options& options, const Program& program) {
+  if (!options.source.storage.cluster.empty()) {
+    return absl::FailedPreconditionError(
+        "an archive needs no preparation; give this cluster the source's postgresql.password_file");
+  }
   MAINSTAY_ASSIGN_OR_RETURN(const postgres::Passwords passwords, FuturePasswords(options, program));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string sql, postgres::PrepareSourceSql(options, passwords));
   if (!(*program.out << sql << std::flush)) return absl::InternalError("the SQL could not be written");
@@ -122,6 +129,14 @@ class ShimForCheck {
   std::optional<shim::Client> client_;
 };
 
+absl::StatusOr<int> MajorOf(shim::Client* shim, MonoTime deadline) {
+  shim::ToolRequest request;
+  request.tool = shim::Tool::kControldata;
+  request.args = {"--version"};
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, shim->RunTool(request, nullptr, deadline));
+  return postgres::MajorOfVersionText(result.out);
+}
+
 int Report(const postgres::SourceCheckResult& result, const Program& program) {
   if (!result.server.empty()) *program.out << "source: " << result.server << "\n";
   int problems = 0, warnings = 0, unchecked = 0;
@@ -140,13 +155,19 @@ int Report(const postgres::SourceCheckResult& result, const Program& program) {
 
 absl::StatusOr<int> Check(const agent::Config& config, const postgres::Options& options, Duration timeout,
                           const Program& program) {
-  if (options.source.addresses.empty())
-    return absl::InvalidArgumentError("the configuration names no source; set source.address");
+  if (!options.source.configured())
+    return absl::InvalidArgumentError(
+        "the configuration names no source; set source.address or source.cluster");
   // PostgreSQL's programs refuse root, and the agent could not remove what root leaves behind.
   if (geteuid() == 0) return absl::FailedPreconditionError(kAsDatabaseUser);
   MAINSTAY_RETURN_IF_ERROR(postgres::RefreshPasswords(options).status());
   ShimForCheck programs;
   const absl::StatusOr<shim::Client*> shim = programs.Open(config);
+  if (!options.source.storage.cluster.empty()) {
+    const MonoTime deadline = BootClock().Now() + timeout;
+    const absl::StatusOr<int> major = shim.ok() ? MajorOf(*shim, deadline) : shim.status();
+    return Report(CheckSourceArchive(options, major, !config.backup.url.empty(), deadline), program);
+  }
   const engine::Canceller canceller;
   return Report(postgres::CheckSource({options, options.settings, canceller, UserName(geteuid()).empty(),
                                        shim, programs.data_dir()},

@@ -162,6 +162,16 @@ source:
   caSecret: ""
   # -- verify-full, verify-ca (the certificate need not name the host) or disable.
   tls: verify-full
+  # -- Instead of address: follow the archive of the release with this full name. Both need the same pgpass (postgresql.existingSecret).
+  cluster: ""
+  # -- That release's backup.url. Empty: this release's own, with its credentials or claim.
+  url: ""
+  # -- Secret with the credentials for source.url, as backup.existingSecret. Reading and listing are enough.
+  existingSecret: ""
+  # -- Key in that Secret with the authority of the storage's certificate.
+  caKey: ""
+  # -- Secret with the key `identity`: the private key of an encrypted archive. It is needed for as long as the cluster follows.
+  identitySecret: ""
 
 # -- CPU and memory of the database.
 resources:

@@ -82,6 +82,10 @@ struct SourceReport {
   uint64_t offset = 0;     // the end of its log
   bool streaming = false;  // the local database streams from it
   std::string problem;     // for display: why it is unreachable or refusing
+  // It is known only through its archive. `state` is then what it last stored there: it may have been lost since.
+  bool archive = false;
+  int64_t archived_ms = 0;  // for display: that archive has all writes until this Unix time; 0: unknown
+  int64_t token_turn = 0;   // of this cluster's token, once that is in its own archive after the last log
 };
 
 // How the source's log and the local one compare.

@@ -254,6 +254,8 @@ std::string DemotionWaitsFor(const State& s) {
     return absl::StrCat("the cluster is closed, but ", unaware,
                         " has not confirmed that; bring it back, or run ", "`mainstay forget ", unaware, "`");
   }
+  if (!site.successor.empty() && s.db.source.archive && s.db.source.token_turn != site.turn)
+    return "the cluster is closed, but its last log and its token are not in its archive yet";
   if (site.successor.empty() && s.db.source.offset < site.end)
     return "the cluster is closed, but the source does not have the end of its log yet";
   return "";

@@ -45,8 +45,25 @@ std::string RefuseWithoutStop(const SourceFindings& f, bool said_stopped) {
          "of this cluster, or make sure that it stays down and add --source-stopped";
 }
 
+// An archive that cannot be read may have more, whatever the local log ends with.
+std::string RefuseByArchive(const State& s, const SourceFindings& f) {
+  if (f.source.state == SourceState::kClosed) return RefuseWithoutToken(s.view->site, f);
+  if (f.source.state != SourceState::kWritable)
+    return "the source's archive cannot be read (" + f.source.problem + ")";
+  if (!f.complete)
+    return "this cluster has not replayed the source's archive to its end; see `mainstay status`";
+  if (!f.ends_clean)
+    return "the archive ends with neither a handover nor a clean shutdown, so the source's last writes may "
+           "be "
+           "missing; run `mainstay demote` there, or stop all its members cleanly, the primary last";
+  if (s.admin->source_stopped) return "";
+  return "the archive ends with a clean shutdown, but the source may have been started again; make sure that "
+         "it stays down and add --source-stopped";
+}
+
 std::string RefuseWithoutProof(const State& s, const SourceFindings& f) {
   const SourceReport& source = f.source;
+  if (source.archive) return RefuseByArchive(s, f);
   switch (source.state) {
     case SourceState::kUnreachable:
       // A stream from there proves nothing by itself: it may be that of a demotion which is not confirmed (X1).
@@ -88,7 +105,7 @@ bool TokenIsForUs(const Site& own, const SourceReport& source) {
 }
 
 std::string RefusePromotion(const State& s, const SourceFindings& f) {
-  if (f.source.state == SourceState::kWritable) {
+  if (f.source.state == SourceState::kWritable && !f.source.archive) {
     return absl::StrCat("the source accepts writes; ",
                         f.source.mainstay ? "run `mainstay demote` there first"
                                           : "stop it cleanly, or make it a replica of this cluster");

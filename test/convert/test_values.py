@@ -74,6 +74,7 @@ class Standby(Case):
             "postgresql/users": {"shop": {"options": ["createdb"], "existingSecret": "shop.shop-db.credentials.postgresql.acid.zalan.do"},
                                  "readers": {"options": ["nologin"]}, "keeper": {"password": False}}})
         self.refused(converted, "spec.standby.s3_wal_path", "spec.standby.standby_primary_slot_name")
+        self.assertIn("not a Mainstay archive", " ".join(converted.report.split()))
         for words in ("copies its source", "Create the Secret shop-db-source-ca", "mainstay source prepare", "mainstay promote", "has at the source"):
             self.assertIn(words, converted.report)
         self.assertNotIn("new password", converted.report)
@@ -102,6 +103,7 @@ class Standby(Case):
                                 (self.cnpg("replica: {enabled: true, source: old}", "", "barmanObjectStore: {destinationPath: 's3://a'}"), "spec.replica")):
             self.assertNotIn("source", converted.values)
             self.assertNotIn("hunter2", converted.report)
+            self.assertIn("or a Mainstay archive", " ".join(converted.report.split()))
             self.refused(converted, path)
 
     def test_the_link_is_verified_unless_the_file_has_no_tls(self):

@@ -18,6 +18,7 @@
 #include "lib/backup/postgres/drill_log.h"
 #include "lib/backup/postgres/file_list.h"
 #include "lib/backup/postgres/increment.h"
+#include "lib/backup/postgres/site_notes.h"
 #include "lib/backup/postgres/tar_reader.h"
 #include "lib/backup/zstd.h"
 #include "lib/net/url.h"
@@ -123,11 +124,15 @@ inline void FuzzFileList(const std::string& text) {
   if (out.size() > text.size() + 200) FuzzFailed("file list", "more than there is", text);
 }
 
-// archive.json, done.json, and names of objects.
+// archive.json, done.json, a site's note, and names of objects.
 inline void FuzzArchiveText(const std::string& text) {
   const auto info = backup::ParseArchiveInfo(text);
   if (info.ok() && (!backup::IsId(info->id) || info->begin % info->segment != 0))
     FuzzFailed("archive", "one that cannot be", text);
+  if (const auto note = backup::ParseSiteNote(text); note.ok()) {
+    const auto again = backup::ParseSiteNote(backup::ToJson(*note));
+    if (!again.ok() || !again->SaysTheSame(*note)) FuzzFailed("archive", "a note that changes", text);
+  }
   const auto done = backup::ParseBackupInfo(text);
   if (done.ok()) {
     for (const backup::BackupStream& stream : done->streams)

@@ -12,6 +12,8 @@ from releases import Releases
 from policies import End, allows, deny_all  # of test/kube
 
 SOURCE = {"source.address": "old.example.org:6432", "source.caSecret": "old-ca"}
+ARCHIVE = {"source.cluster": "east", "source.url": "s3://east/db?endpoint=https://s3.example.org:9000", "source.existingSecret": "east-storage"}
+BACKUP = {"backup.url": "s3://all/db", "backup.existingSecret": "storage"}
 APP = {"postgresql.databases.app.owner": "app"}
 LOGIN = {**APP, "postgresql.users.app.existingSecret": "pg-user-app"}
 GENERATE = {"postgresql.serverTls.generate": True}
@@ -111,6 +113,43 @@ class Rendered(Case):
                 asked = f.read()
             self.assertEqual((done.returncode, "pg.db.svc INSERT" in asked), (status, writes), done.stderr + asked)
             self.assertIn("pg-source.db.svc SELECT pg_is_in_recovery()", asked)
+
+
+class Archive(Case):
+    render = Rendered.render
+
+    def test_only_the_agent_gets_the_secrets_where_the_configuration_says(self):
+        objects = self.render({**ARCHIVE, "source.caKey": "ca.crt", "source.identitySecret": "east-key"})
+        source, spec = config_of(objects)["source"], pod_of(objects)["spec"]
+        self.assertEqual(source, {"cluster": "east", "url": ARCHIVE["source.url"], "credentials": "/etc/mainstay/source-storage",
+                                  "ca": "/etc/mainstay/source-storage/ca.crt", "identity": "/etc/mainstay/source-key/identity"})
+        for volume, secret, path in (("source-storage", "east-storage", source["credentials"]), ("source-key", "east-key", os.path.dirname(source["identity"]))):
+            self.assertEqual({c["name"]: m["mountPath"] for c in containers(spec) for m in c["volumeMounts"] if m["name"] == volume}, {"mainstay": path})
+            self.assertEqual(by_name(spec["volumes"], volume)["secret"], {"secretName": secret, "defaultMode": 0o440, "optional": True})
+
+    def test_the_storage_is_the_own_one_unless_named(self):
+        objects = self.render({**BACKUP, "source.cluster": "east"})
+        self.assertEqual(config_of(objects)["source"], {"cluster": "east"})
+        self.assertEqual(pod_of(objects)["spec"]["volumes"], pod_of(self.render(BACKUP))["spec"]["volumes"])
+
+    def test_refusals(self):
+        for values, words in (({"source.cluster": "east"}, "needs source.url"), ({"source.url": "s3://east"}, "need source.cluster"),
+                              ({**ARCHIVE, **SOURCE}, "have no use"), ({**ARCHIVE, "restore.cluster": "old"}, "restore.cluster (old)"),
+                              ({**ARCHIVE, "source.existingSecret": ""}, "needs source.existingSecret"), ({**ARCHIVE, "source.url": "file:///backups"}, "cannot be a directory"),
+                              ({**ARCHIVE, **BACKUP, "source.url": ""}, "need source.url"), ({**BACKUP, "source.cluster": "pg"}, "own archive"),
+                              ({**ARCHIVE, "source.url": "s3://east?login=aws"}, "needs backup.url"), ({**ARCHIVE, **APP}, "generates no passwords")):
+            with self.subTest(values=values):
+                self.assertIn(words, self.helm.refusal(*sets(values)))
+
+    def test_a_strict_policy_opens_the_storage_and_no_database(self):
+        objects = self.helm.template(*sets({**ARCHIVE, "networkPolicy.strict": True}), namespace="db")
+        policies, pod = [deny_all("db"), *(o for o in objects if o["kind"] == "NetworkPolicy")], End("db", pod_of(objects)["metadata"]["labels"])
+        self.assertEqual([port for port in (5432, 9000) if allows(policies, pod, End(), port)], [9000])
+
+    def test_helm_test_expects_no_stream(self):
+        script = find(self.render({**ARCHIVE, **LOGIN}), "Pod")["spec"]["containers"][0]["command"][2]
+        self.assertIn("pg_is_in_recovery()", script)
+        self.assertNotIn("pg_stat_wal_receiver", script)
 
 
 class Installed(Releases):

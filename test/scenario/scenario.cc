@@ -182,6 +182,8 @@ bool ParseCluster(const std::vector<std::string>& w, Scenario* s, std::string* p
       p.sync_count = 2;
     else if (w[i] == "two-sites")  // the second follows the first; its members have capitals in the trace
       p.source = sim::kMainstaySource;
+    else if (w[i] == "by-archives")  // the sites' reports are judged as those that come from an archive
+      p.archives = 1;
     else if (w[i] == "one-later")
       p.initial = p.members - 1;
     else if (w[i].size() == 1 && std::isdigit(static_cast<unsigned char>(w[i][0])) != 0)

@@ -29,6 +29,9 @@ int World::SourceHost(int m) {
 
 election::SourceReport World::AskHost(int m, int host) const {
   election::SourceReport r;
+  r.archive = plan_.archives != 0;
+  if (const election::Site& own = nodes_[m].db.shown; r.archive && !own.successor.empty())
+    r.token_turn = own.turn;
   if (host < 0) return r;
   const Database& d = other_->nodes_[host].db;
   if (nodes_[m].db.exists && nodes_[m].db.system != d.system) {

@@ -112,12 +112,17 @@ of the node by plain HTTP. JSON.
 {{- $backup := include "mainstay.backup" . | fromJson -}}
 {{- $storage := list -}}
 {{- if and $backup.url (not $backup.existingClaim) -}}
-{{- $endpoint := regexFind "endpoint=[^&]+" $backup.url | replace "%3A" ":" | replace "%2F" "/" -}}
-{{- $port := regexFind ":[0-9]+(/|$)" $endpoint | regexFind "[0-9]+" | default (ternary "80" "443" (contains "=http://" $endpoint)) -}}
-{{- $ports := ternary (list $port "443" "80" | uniq) (list $port) (contains "login=" $backup.url) -}}
-{{- $storage = list (dict "ports" (include "mainstay.policy.ports" $ports | fromJsonArray)) -}}
+{{- $storage = include "mainstay.storage.egress" $backup.url | fromJsonArray -}}
 {{- end -}}
 {{- toJson (dict "storage" $storage "drill" (include "mainstay.backup.hasDrill" .)) -}}
+{{- end -}}
+
+{{/* The rules of egress to a storage. Takes its URL. JSON. */}}
+{{- define "mainstay.storage.egress" -}}
+{{- $endpoint := regexFind "endpoint=[^&]+" . | replace "%3A" ":" | replace "%2F" "/" -}}
+{{- $port := regexFind ":[0-9]+(/|$)" $endpoint | regexFind "[0-9]+" | default (ternary "80" "443" (contains "=http://" $endpoint)) -}}
+{{- $ports := ternary (list $port "443" "80" | uniq) (list $port) (contains "login=" .) -}}
+{{- toJson (list (dict "ports" (include "mainstay.policy.ports" $ports | fromJsonArray))) -}}
 {{- end -}}
 
 {{/* The keys has and defaults for mainstay.alerts, of an engine with a primary. JSON. */}}

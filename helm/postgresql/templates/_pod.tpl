@@ -5,6 +5,7 @@
 {{- $storage := include "mainstay.backup.access" (dict "root" .) | fromYaml -}}
 {{- $serverTls := include "postgresql.serverTlsSecret" . -}}
 {{- $sourceCa := (include "postgresql.source" . | fromJson).caSecret -}}
+{{- $sourceArchive := include "postgresql.source.access" . | fromYaml -}}
 {{- $sourceMount := dict "name" "source-ca" "mountPath" "/etc/mainstay/source" "readOnly" true -}}
 {{- $dataMount := include "postgresql.dataMount" . -}}
 {{- $walMount := include "postgresql.walMount" . -}}
@@ -59,7 +60,7 @@ initContainers:
   {{- if $sourceCa }}
   {{- $mounts = append $mounts $sourceMount }}
   {{- end }}
-  {{- $mounts = concat $mounts $storage.mounts }}
+  {{- $mounts = concat $mounts $storage.mounts $sourceArchive.mounts }}
   {{- include "mainstay.agent.container" (dict "root" . "databasePort" 5432 "mounts" $mounts
     "env" (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
       (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass"))) | nindent 2 }}
@@ -121,7 +122,7 @@ volumes:
   {{- if $withPassword }}
   {{- include "mainstay.usersVolume" (dict "root" . "users" $withPassword) | nindent 2 }}
   {{- end }}
-  {{- with $storage.volumes }}
+  {{- with concat $storage.volumes $sourceArchive.volumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
   {{- with $sourceCa }}

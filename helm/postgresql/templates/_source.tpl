@@ -2,10 +2,16 @@
 The outside server that the cluster may follow. The values only name it: the agents' record says who writes.
 */}}
 
-{{/* The value source, checked; {} without an address. JSON. */}}
+{{/* The value source, checked; {} without an address or a cluster. JSON. */}}
 {{- define "postgresql.source" -}}
 {{- $s := merge (deepCopy (.Values.source | default dict)) (dict "tls" "verify-full") -}}
-{{- if not $s.address -}}
+{{- if and .Release.IsInstall (not $s.cluster) (or $s.url $s.existingSecret $s.caKey $s.identitySecret) -}}
+{{- fail "source.url, existingSecret, caKey and identitySecret need source.cluster, the full name of the release whose archive it is: set that, or remove them" -}}
+{{- end -}}
+{{- if $s.cluster -}}
+{{- include "postgresql.source.refuseArchive" (dict "root" . "source" $s) -}}
+{{- include "postgresql.source.refuseNewPasswords" . -}}
+{{- else if not $s.address -}}
 {{- /* An upgrade drops the source by its address alone: `--reuse-values` ignores source=null. */ -}}
 {{- if and .Release.IsInstall (or $s.caSecret (ne $s.tls "verify-full")) -}}
 {{- fail "source.caSecret and source.tls need source.address, without which a new cluster begins empty: set that, or remove them" -}}
@@ -35,6 +41,48 @@ The outside server that the cluster may follow. The values only name it: the age
 {{- toJson $s -}}
 {{- end -}}
 
+{{/* Refuses an archive that the agent could not reach. Dict: root, source. */}}
+{{- define "postgresql.source.refuseArchive" -}}
+{{- $s := .source -}}
+{{- $backup := include "mainstay.backup" .root | fromJson -}}
+{{- if or $s.address $s.caSecret (ne $s.tls "verify-full") -}}
+{{- fail (printf "source.cluster (%s) names an archive, so source.address, source.caSecret and source.tls have no use: remove either" $s.cluster) -}}
+{{- end -}}
+{{- with (.root.Values.restore | default dict).cluster -}}
+{{- fail (printf "restore.cluster (%s) cannot be used with source.cluster, which a new cluster copies: remove one of them. A cluster that exists no longer needs restore" .) -}}
+{{- end -}}
+{{- if not $s.url -}}
+{{- if not $backup.url -}}
+{{- fail "source.cluster needs source.url: that release's backup.url" -}}
+{{- else if or $s.existingSecret $s.caKey -}}
+{{- fail "source.existingSecret and source.caKey need source.url; without it, the archive is read from backup.url with its credentials" -}}
+{{- end -}}
+{{- else if hasPrefix "file:" $s.url -}}
+{{- fail "source.url cannot be a directory: give both releases the same backup.existingClaim and backup.url, and leave source.url empty" -}}
+{{- else if and (contains "login=" $s.url) (not $backup.url) -}}
+{{- fail "login= in source.url needs backup.url too, since the pod's identity is set up for that" -}}
+{{- else if and (not $s.existingSecret) (or $s.caKey (not (contains "login=" $s.url))) -}}
+{{- fail "source.url needs source.existingSecret: a Secret with the storage's credentials, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" -}}
+{{- end -}}
+{{- if and (eq (splitList "/" $s.cluster | first) (include "mainstay.fullname" .root)) (eq ($s.url | default $backup.url) (toString $backup.url)) -}}
+{{- fail (printf "source.cluster (%s) is this release's own archive: give the two releases different names, or different values of backup.url" $s.cluster) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The Secrets of the source's archive, for the agent alone, as YAML {volumes, mounts}. A cluster that accepts writes must start without them. */}}
+{{- define "postgresql.source.access" -}}
+{{- $s := include "postgresql.source" . | fromJson -}}
+{{- $volumes := list -}}
+{{- $mounts := list -}}
+{{- range $name, $secret := ternary dict (dict "source-storage" $s.existingSecret "source-key" $s.identitySecret) (empty $s.cluster) -}}
+{{- if $secret -}}
+{{- $volumes = append $volumes (dict "name" $name "secret" (dict "secretName" $secret "defaultMode" 0440 "optional" true)) -}}
+{{- $mounts = append $mounts (dict "name" $name "mountPath" (printf "/etc/mainstay/%s" $name) "readOnly" true) -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml (dict "volumes" $volumes "mounts" $mounts) -}}
+{{- end -}}
+
 {{/* Roles come from the source with their passwords. The values must say where those are, and then still do when source is removed. */}}
 {{- define "postgresql.source.refuseNewPasswords" -}}
 {{- $generated := dict -}}
@@ -44,7 +92,7 @@ The outside server that the cluster may follow. The values only name it: the age
 {{- end -}}
 {{- with keys $generated | sortAlpha -}}
 {{- $name := first . -}}
-{{- fail (printf "with source.address the chart generates no passwords, because they would replace those that came from the source. Settle that for %s: set postgresql.users.%s.existingSecret to a Secret with the role's present password (%s, if this release has made that already), or postgresql.users.%s.password=false to leave the password alone"
+{{- fail (printf "with a source the chart generates no passwords, because they would replace those that came from the source. Settle that for %s: set postgresql.users.%s.existingSecret to a Secret with the role's present password (%s, if this release has made that already), or postgresql.users.%s.password=false to leave the password alone"
   (join ", " .) $name (include "mainstay.userSecret" (dict "root" $ "name" $name "user" (get $users $name))) $name) -}}
 {{- end -}}
 {{- end -}}
@@ -53,7 +101,16 @@ The outside server that the cluster may follow. The values only name it: the age
 {{- define "postgresql.source.config" -}}
 {{- $out := dict -}}
 {{- with include "postgresql.source" . | fromJson -}}
+{{- if .cluster -}}
+{{- $source := pick . "cluster" -}}
+{{- with .url }}{{- $_ := set $source "url" . -}}{{- end -}}
+{{- if .existingSecret }}{{- $_ := set $source "credentials" "/etc/mainstay/source-storage" -}}{{- end -}}
+{{- with .caKey }}{{- $_ := set $source "ca" (printf "/etc/mainstay/source-storage/%s" .) -}}{{- end -}}
+{{- if .identitySecret }}{{- $_ := set $source "identity" "/etc/mainstay/source-key/identity" -}}{{- end -}}
+{{- $out = dict "source" $source -}}
+{{- else -}}
 {{- $out = dict "source" (merge (pick . "address" "tls") (ternary dict (dict "ca" "/etc/mainstay/source/ca.crt") (empty .caSecret))) -}}
+{{- end -}}
 {{- end -}}
 {{- toJson $out -}}
 {{- end -}}
@@ -61,7 +118,7 @@ The outside server that the cluster may follow. The values only name it: the age
 {{/* The settings of the Service <cluster>-source; {} if there is none. `--reuse-values` from an older chart leaves the defaults out. JSON. */}}
 {{- define "postgresql.source.service" -}}
 {{- $s := merge (deepCopy (.Values.service.source | default dict)) (dict "type" "ClusterIP" "port" 5432) -}}
-{{- toJson (ternary dict (set (deepCopy $s) "enabled" true) (not (or $s.enabled (.Values.source | default dict).address))) -}}
+{{- toJson (ternary dict (set (deepCopy $s) "enabled" true) (not (or $s.enabled (.Values.source | default dict).address (.Values.source | default dict).cluster))) -}}
 {{- end -}}
 
 {{/*
@@ -75,9 +132,13 @@ usually 5432. JSON.
 {{- $_ := set $out "ingress" (list (dict "from" $peers "ports" (include "mainstay.policy.ports" (list 5432) | fromJsonArray))) -}}
 {{- end -}}
 {{- with include "postgresql.source" . | fromJson -}}
+{{- if .cluster -}}
+{{- with .url }}{{- $_ := set $out "egress" (include "mainstay.storage.egress" . | fromJsonArray) -}}{{- end -}}
+{{- else -}}
 {{- $rule := dict "ports" (include "mainstay.policy.ports" (append .ports 5432) | fromJsonArray | uniq) -}}
 {{- with $peers }}{{- $_ := set $rule "to" . -}}{{- end -}}
 {{- $_ := set $out "egress" (list $rule) -}}
+{{- end -}}
 {{- end -}}
 {{- toJson $out -}}
 {{- end -}}
@@ -88,10 +149,14 @@ usually 5432. JSON.
 {{- $p := .Values.postgresql -}}
 {{- with include "postgresql.source" . | fromJson }}
 
-A new cluster copies {{ .address }}, follows it and accepts no writes; one that exists keeps its role.
+A new cluster copies {{ .address | default (printf "the archive of %s" (toString .cluster)) }}, follows it and accepts no writes; one that exists keeps its role.
 While it follows, the primary's Service is empty.
+{{- if .cluster }}
+It needs that release's pgpass as postgresql.existingSecret, or its members cannot stream from each other.
+{{- else }}
 Unless the source is a Mainstay cluster with the same passwords, run there what this prints. No pod of a new cluster is ready before that:
   {{ $run }} source prepare
+{{- end }}
 Check the source:
   {{ $run }} source check
 Accept writes here, once the source is stopped or demoted:

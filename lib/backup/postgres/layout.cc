@@ -67,16 +67,17 @@ bool HasPage(int fd, uint64_t offset, uint64_t position) {
 }
 
 std::string ToJson(const ArchiveInfo& info) {
-  const OrderedJson json = {{"cluster", info.cluster},
-                            {"archive", info.id},
-                            {"engine", "postgresql"},
-                            {"system_id", info.system_id},
-                            {"server_version", info.server_version},
-                            {"segment_bytes", info.segment},
-                            {"begin", FormatLsn(info.begin)},
-                            {"created", FormatUtcMillis(info.created_ms)},
-                            {"former", info.former},
-                            {"reason", info.reason}};
+  OrderedJson json = {{"cluster", info.cluster},
+                      {"archive", info.id},
+                      {"engine", "postgresql"},
+                      {"system_id", info.system_id},
+                      {"server_version", info.server_version},
+                      {"segment_bytes", info.segment},
+                      {"begin", FormatLsn(info.begin)},
+                      {"created", FormatUtcMillis(info.created_ms)},
+                      {"former", info.former},
+                      {"reason", info.reason}};
+  if (info.from_fork) json["from_fork"] = true;
   return DumpJson(json) + "\n";
 }
 
@@ -100,6 +101,7 @@ absl::StatusOr<ArchiveInfo> ParseArchiveInfo(absl::string_view text) {
   out.created_ms = ParseUtc(created).value_or(0);
   MAINSTAY_ASSIGN_OR_RETURN(out.former, view.StringOr("former", 64, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.reason, view.StringOr("reason", 1024, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.from_fork, view.BoolOr("from_fork", false));
   if (!IsId(out.id)) return view.Wrong("archive", "a name such as 20261224t001500z_7f3a");
   return out;
 }

@@ -11,6 +11,7 @@
 //   NAME.age                                                    the same, encrypted
 //   CLUSTER/ARCHIVE/base/BACKUP/base-000001.tar.zst ...         a base backup; done.json is written last
 //   CLUSTER/ARCHIVE/base/BACKUP/increment/...                   an incremental base backup
+//   CLUSTER/sites/SYSTEM_ID/NUMBER.json                         for a site that follows: site_notes.h
 //
 // An archive has no gap. If WAL is lost (uploads failed until the server removed it) or the data are replaced
 // (a restore), a new archive begins, with its own base backup. ARCHIVE and BACKUP begin with their time, so
@@ -44,8 +45,9 @@ struct ArchiveInfo {
   uint64_t segment = 16 << 20;
   uint64_t begin = 0;  // of the first segment
   int64_t created_ms = 0;
-  std::string former;  // the preceding archive; "": none known
-  std::string reason;  // why it was started; human-readable
+  std::string former;      // the preceding archive; "": none known
+  std::string reason;      // why it was started; human-readable
+  bool from_fork = false;  // it begins before a promotion, so that the other site can follow from there
   std::string Folder() const { return cluster + "/" + id + "/"; }
 };
 std::string ToJson(const ArchiveInfo& info);

@@ -239,6 +239,8 @@ Expiry PlanExpiry(const Catalog& catalog, int64_t since_ms, const HasParts& has_
     archive.wal_before = UINT64_MAX;
     for (size_t i = first; i < entry->backups.size(); ++i)
       archive.wal_before = std::min(archive.wal_before, entry->backups[i].start);
+    // No backup needs the WAL before the first one, but the demoted site may be away for a while.
+    if (entry->info.from_fork && entry->info.created_ms >= since_ms) archive.wal_before = 0;
     plan.archives.push_back(std::move(archive));
   }
   return plan;

@@ -68,6 +68,7 @@ class WalArchiver {
     std::vector<AgeRecipient> recipients;            // none: not encrypted
     Duration idle_interval{};                        // of idle_watch.h
     const Clock* idle_clock = &BootClock();
+    bool from_fork = false;  // a new archive begins before the last promotion, if pg_wal still has that
   };
   WalArchiver(Options options, Primary* primary, store::ObjectStore* store)
       : options_(std::move(options)),
@@ -106,6 +107,7 @@ class WalArchiver {
                                               MonoTime deadline);
   // Writes archive.json of a new archive.
   absl::StatusOr<ArchiveInfo> MakeInfo(const PrimaryFacts& facts, MonoTime deadline);
+  absl::Status ReachBackToFork(uint32_t timeline, ArchiveInfo* info);
   absl::Status ReadInfo(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
   absl::Status CheckInfo(MonoTime deadline);
   // Handles a missing archive.json: waits for an unmounted volume, or ends the archive.

@@ -89,7 +89,7 @@ absl::Status WalArchiver::Begin(const PrimaryFacts& facts, const std::string& re
   MAINSTAY_ASSIGN_OR_RETURN(const Slot slot,
                             primary_->CreateSlot(kArchiveSlotPrefix + next_info_->id, deadline));
   const ArchiveInfo info = *std::exchange(next_info_, std::nullopt);
-  if (slot.restart >= info.begin + info.segment) {
+  if (!info.from_fork && slot.restart >= info.begin + info.segment) {
     MAINSTAY_RETURN_IF_ERROR(primary_->DropSlot(slot.name, deadline));
     store_->Delete(info.Folder() + "archive.json", deadline).IgnoreError();
     return absl::AbortedError("a checkpoint interfered; a new archive begins at the next attempt");
@@ -115,6 +115,8 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
   info.server_version = facts.server_version;
   info.segment = facts.segment;
   info.begin = facts.redo - facts.redo % facts.segment;
+  if (options_.from_fork && ended_because_ != kBeganByRestore)
+    MAINSTAY_RETURN_IF_ERROR(ReachBackToFork(facts.timeline, &info));
   // The predecessor may be unknown here, if the slot vanished with the former primary or its data. And the
   // archive that ended here may be on another storage. In both cases, search the storage.
   info.former = ended_;
@@ -135,6 +137,22 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
   MAINSTAY_RETURN_IF_ERROR(
       store_->PutNew(info.Folder() + "archive.json", store::Content::OfText(json), deadline));
   return info;
+}
+
+// The demoted site needs the WAL from its own end on, and the checkpoint after the promotion may lie in a later
+// segment. No slot keeps those segments, but wal_keep_size does; Open finds that they are not stored.
+absl::Status WalArchiver::ReachBackToFork(uint32_t timeline, ArchiveInfo* info) {
+  MAINSTAY_ASSIGN_OR_RETURN(lineage_, ReadLineage(options_.wal_dir, timeline));
+  if (lineage_.ancestors.empty()) return absl::OkStatus();
+  info_.segment = info->segment;  // for OpenSegment
+  const uint64_t last = lineage_.ancestors.back().end - 1, begin = last - last % info->segment;
+  for (uint64_t at = begin; at < info->begin; at += info->segment) {
+    const absl::Status there = OpenSegment(at).status();
+    if (!there.ok()) return absl::IsNotFound(there) ? absl::OkStatus() : there;
+  }
+  info->begin = std::min(info->begin, begin);
+  info->from_fork = true;
+  return absl::OkStatus();
 }
 
 // The newest other archive of the same data that anything was written to; "": there is none.

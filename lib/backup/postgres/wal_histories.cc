@@ -21,17 +21,6 @@ absl::StatusOr<std::string> ReadHistoryFile(const std::string& wal_dir, uint32_t
   return ReadFile(absl::StrCat(wal_dir, object.substr(object.rfind('/'))), kMaxHistoryBytes);
 }
 
-// Reconstructs the history file of an earlier timeline, which a member cloned later does not have.
-std::string HistoryBefore(const Lineage& lineage, uint32_t timeline) {
-  std::string out;
-  for (const TimelineEnd& former : lineage.ancestors) {
-    if (former.timeline < timeline)
-      absl::StrAppend(&out, former.timeline, "\t", engine::postgres::FormatLsn(former.end), "\t",
-                      former.reason, "\n");
-  }
-  return out;
-}
-
 absl::StatusOr<bool> HasHistory(store::ObjectStore* store, const ArchiveInfo& info, const Lineage& lineage,
                                 uint32_t timeline, MonoTime deadline) {
   const std::string object = info.Folder() + HistoryObject(timeline);
@@ -51,6 +40,16 @@ absl::StatusOr<bool> HasHistory(store::ObjectStore* store, const ArchiveInfo& in
 }
 
 }  // namespace
+
+std::string HistoryBefore(const Lineage& lineage, uint32_t timeline) {
+  std::string out;
+  for (const TimelineEnd& former : lineage.ancestors) {
+    if (former.timeline < timeline)
+      absl::StrAppend(&out, former.timeline, "\t", engine::postgres::FormatLsn(former.end), "\t",
+                      former.reason, "\n");
+  }
+  return out;
+}
 
 absl::StatusOr<Lineage> StoreHistories(store::ObjectStore* store, const ArchiveInfo& info,
                                        const std::string& wal_dir, uint32_t timeline, MonoTime deadline) {

@@ -36,6 +36,9 @@ absl::StatusOr<std::optional<engine::postgres::Lineage>> FirstLineage(store::Obj
 absl::StatusOr<bool> EndsOnParentTimeline(store::ObjectStore* store, const ArchiveInfo& info,
                                           const engine::postgres::Lineage& lineage, MonoTime deadline);
 
+// Reconstructs the history file of an earlier timeline, which a member cloned later does not have.
+std::string HistoryBefore(const engine::postgres::Lineage& lineage, uint32_t timeline);
+
 }  // namespace mainstay::backup
 
 #endif  // MAINSTAY_LIB_BACKUP_POSTGRES_WAL_HISTORIES_H_

@@ -176,16 +176,36 @@ absl::Status Cloner::CloneInto(Connection* session, const Target& target, const 
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
   MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
   MAINSTAY_RETURN_IF_ERROR(RunBasebackup(target, *plan, deadline));
+  MAINSTAY_RETURN_IF_ERROR(ReplaceSourceConf(target, dir_.New()));
+  return SwapIn(target, *plan, deadline);
+}
+
+absl::Status Cloner::RestoreInto(const Target& target, SourceArchive::CopyRequest request,
+                                 MonoTime deadline) {
+  if (!options_.wal_dir.empty())
+    MAINSTAY_RETURN_IF_ERROR(RemoveUnusedWal(options_, dir_.OldDirectories(), deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> tablespaces, LinkedTablespaces(dir_.path()));
+  CopyPlan replaced;
+  for (const Tablespace& t : tablespaces) replaced.own.push_back(t.folder);
+  request.dir = dir_.New();
+  request.wal_folder = WalForClone(deadline);
+  const absl::Status copied = options_.source.archive->Copy(request);
+  board_.SetActivity("");
+  MAINSTAY_RETURN_IF_ERROR(copied);
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
+  return SwapIn(target, replaced, deadline);
+}
+
+absl::Status Cloner::SwapIn(const Target& target, const CopyPlan& plan, MonoTime deadline) {
   // Write this member's identity and configuration first, so that the directory is complete after the swap.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string nonce, dir_.GenerateNonce(dir_.New()));
   MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(target, nonce));
-  MAINSTAY_RETURN_IF_ERROR(ReplaceSourceConf(target, dir_.New()));
   if (target.outside() && target.site.id.empty()) MAINSTAY_RETURN_IF_ERROR(DataDir::MarkUnopened(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir_.New(), role));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.New()));
   MAINSTAY_RETURN_IF_ERROR(Touch(dir_.New() + kFreshFile));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string old, shim_.SwapDataDir(dir_.New(), deadline));
-  NoteOwnFolders(old, *plan);
+  NoteOwnFolders(old, plan);
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kRewinding, false));
   MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kReinit, false));
   conf_.AdoptRole(role);

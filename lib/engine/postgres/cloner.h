@@ -13,6 +13,7 @@
 #include "lib/base/time.h"
 #include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/conf/settings_guard.h"
+#include "lib/engine/postgres/conf/source_archive.h"
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/copy_plan.h"
@@ -35,6 +36,8 @@ class Cloner {
   // Leaves the server stopped, with the new data in place.
   absl::Status CloneInto(Connection* session, const Target& target, const PrimaryInfo& facts,
                          MonoTime deadline);
+  // The same from a base backup of the source's archive. The server runs until the new data are complete.
+  absl::Status RestoreInto(const Target& target, SourceArchive::CopyRequest request, MonoTime deadline);
   void RemoveFormerData(MonoTime deadline);  // only while the new data stream
   static void NoteOwnFolders(const std::string& old, const CopyPlan& plan);
 
@@ -43,6 +46,7 @@ class Cloner {
   absl::Status RemoveFormer(const std::string& old, MonoTime deadline);
   std::string WalForClone(MonoTime deadline);
   absl::Status RunBasebackup(const Target& target, const CopyPlan& plan, MonoTime deadline);
+  absl::Status SwapIn(const Target& target, const CopyPlan& plan, MonoTime deadline);
   absl::Status AbortClone(const absl::Status& why);
 
   const Options& options_;

@@ -97,6 +97,7 @@ void PostgresEngine::ClearCancel() {
 
 void PostgresEngine::BeginOperation() {
   ClearCancel();
+  source_.Hold();
   collations_.Interrupt();
   identity_until_ = MonoTime();
   board_.SetProblem("");

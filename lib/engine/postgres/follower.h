@@ -61,6 +61,8 @@ class Follower {
                        const Position& at, const Ancestry& ancestry, MonoTime deadline);
   absl::Status CloneOnly(Connection* session, const Target& target, const PrimaryInfo& facts,
                          MonoTime deadline);
+  // Copies the source's archive. `lost`: what the present data have beyond the source's history.
+  absl::Status Restore(const Target& target, const WalFit& present, const Ancestry& lost, MonoTime deadline);
 
  private:
   // follower.cc

@@ -158,7 +158,7 @@ absl::StatusOr<uint64_t> PrimaryClient::End(Connection* session, MonoTime deadli
 
 std::string PrimaryClient::SlotFor(const Target& target) const {
   if (!target.outside()) return SlotName(options_.member);
-  return target.site.id.empty() ? "" : SourceSlotName(target.site);
+  return target.site.id.empty() || options_.source.archive ? "" : SourceSlotName(target.site);
 }
 
 absl::StatusOr<Lineage> PrimaryClient::LeaderLineage(Connection* session, uint32_t timeline,

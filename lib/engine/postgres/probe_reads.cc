@@ -40,6 +40,7 @@ void PostgresEngine::ReadStandby(const Rows& rows, DbReport* report, Details* de
   details->replay_offset = replayed;
   details->replayed_unix_ms = rows.number(0, kReplayedMs);
   details->replay_paused = rows.truth(0, kReplayPaused);
+  source_.NoteReplay(replayed, report);
   if (rows.null(0, kStreamStatus)) return;
   if (!rows.null(0, kStreamAgeMs))
     report->stream_at = BootClock().Now() - milliseconds(std::max<int64_t>(rows.number(0, kStreamAgeMs), 0));

@@ -106,6 +106,22 @@ absl::Status Follower::CloneOnly(Connection* session, const Target& target, cons
                     [&] { return cloner_.CloneInto(session, target, facts, deadline); });
 }
 
+absl::Status Follower::Restore(const Target& target, const WalFit& present, const Ancestry& lost,
+                               MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
+  const auto say = [&](const std::string& doing) {
+    board_.SetActivity(doing);
+    return !canceller_.cancelled() && BootClock().Now() < deadline;
+  };
+  MAINSTAY_RETURN_IF_ERROR(RunAudited("database.clone", target, [&] {
+    return cloner_.RestoreInto(target, {.major = binaries_.checked_major(), .replaces = present, .say = say},
+                               deadline);
+  }));
+  if (present.kind == WalFit::Kind::kForked)
+    CountLost(target.member.name, {present.local, present.lineage.current}, lost);
+  return absl::OkStatus();
+}
+
 absl::Status Follower::Clone(Connection* session, const Target& target, const PrimaryInfo& facts,
                              MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CloneOnly(session, target, facts, deadline));

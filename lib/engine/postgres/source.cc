@@ -63,6 +63,7 @@ absl::Status PostgresEngine::CheckSourceRisks(std::vector<std::string>* problems
   MAINSTAY_ASSIGN_OR_RETURN(const std::string limits, source_.LowerLimits(deadline));
   if (!limits.empty()) problems->push_back(limits);
   if (role.primary) return absl::OkStatus();
+  MAINSTAY_RETURN_IF_ERROR(source_.CheckOwnPassword(problems, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string passwords, source_.ForeignPasswords(deadline));
   if (!passwords.empty()) problems->push_back("`mainstay promote` will refuse, because " + passwords);
   return absl::OkStatus();

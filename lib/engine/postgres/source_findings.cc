@@ -82,8 +82,24 @@ absl::StatusOr<std::string> SourceFollower::LowerLimits(MonoTime deadline) {
       rows.text(0, 0));
 }
 
+absl::Status SourceFollower::ReadOwnLog(uint64_t end, const ControlData& control,
+                                        election::SourceFindings* findings, MonoTime deadline) {
+  findings->own_end = end;
+  MAINSTAY_ASSIGN_OR_RETURN(const uint32_t timeline, wal_.TimelineAt(end, deadline));
+  const Lineage none;
+  findings->ends_clean = LogMatcher(nullptr, none, instance_.dir.In("pg_wal"), control.wal_segment)
+                             .EndsWithShutdown(timeline, end, control.checkpoint_length);
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows last, control_.Sql(kLastCommit, {}, deadline));
+  findings->last_write_ms = last.number(0, 0);
+  MAINSTAY_ASSIGN_OR_RETURN(findings->obstacle, ForeignPasswords(deadline));
+  return absl::OkStatus();
+}
+
 absl::Status SourceFollower::Ask(const election::EngineRequest& op, election::SourceFindings* findings,
                                  MonoTime deadline) {
+  if (archive_ != nullptr)
+    return conf_.role().primary ? AskArchiveAsPrimary(findings, deadline)
+                                : AskArchive(op, findings, deadline);
   if (conf_.role().primary) {
     MAINSTAY_ASSIGN_OR_RETURN(const SourceAnswer answer, watch_.Fresh(instance_.canceller, deadline));
     MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfPrimary(deadline));
@@ -106,14 +122,7 @@ absl::Status SourceFollower::Ask(const election::EngineRequest& op, election::So
         ancestry.ancestor && facts.in_recovery && at.offset >= std::max(facts.end, answer.report.offset);
     MAINSTAY_ASSIGN_OR_RETURN(findings->follows_us, FollowsUs(answer, deadline));
   }
-  findings->own_end = at.offset;
-  MAINSTAY_ASSIGN_OR_RETURN(at.timeline, wal_.TimelineAt(at.offset, deadline));
-  const Lineage none;
-  findings->ends_clean = LogMatcher(nullptr, none, instance_.dir.In("pg_wal"), control.wal_segment)
-                             .EndsWithShutdown(at.timeline, at.offset, control.checkpoint_length);
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows last, control_.Sql(kLastCommit, {}, deadline));
-  findings->last_write_ms = last.number(0, 0);
-  MAINSTAY_ASSIGN_OR_RETURN(findings->obstacle, ForeignPasswords(deadline));
+  MAINSTAY_RETURN_IF_ERROR(ReadOwnLog(at.offset, control, findings, deadline));
   // Left over from an earlier restore, it takes effect with the first commit of this cluster.
   if (!answer.recovery_target.empty()) {
     findings->obstacle = absl::StrCat("the source has ", answer.recovery_target,

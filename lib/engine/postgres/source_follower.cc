@@ -45,7 +45,8 @@ SourceFollower::SourceFollower(const Instance& instance, const SettingsGuard& gu
       detacher_(detacher),
       follower_(follower),
       link_(instance.options, &instance.canceller),
-      watch_(instance.options) {}
+      watch_(instance.options),
+      archive_(instance.options.source.archive.get()) {}
 
 // Fails unless a server of the source answers that this cluster may stream from.
 absl::StatusOr<Target> SourceFollower::Find(const election::EngineRequest& op, SourceAnswer* answer,
@@ -85,6 +86,7 @@ absl::Status SourceFollower::ReadSettings(Target* target, MonoTime deadline) {
 
 // Makes no slot yet, so that an attempt that is given up leaves nothing at the source.
 absl::StatusOr<std::string> SourceFollower::Clone(MonoTime deadline) {
+  if (archive_ != nullptr) return CloneArchive(deadline);
   MAINSTAY_RETURN_IF_ERROR(EnsurePasswords(instance_.options));
   SourceAnswer answer;
   MAINSTAY_ASSIGN_OR_RETURN(Target target, Find({}, &answer, deadline));
@@ -98,7 +100,10 @@ absl::StatusOr<std::string> SourceFollower::Clone(MonoTime deadline) {
 absl::Status SourceFollower::Start(const election::EngineRequest& op, MonoTime deadline) {
   const DataDir& dir = instance_.dir;
   SourceAnswer answer;
-  if (dir.Has(Marker::kRewinding)) {  // these data cannot be started any more
+  // Half-rewound data cannot be started any more.
+  if (dir.Has(Marker::kRewinding) && archive_ != nullptr) {
+    MAINSTAY_RETURN_IF_ERROR(follower_.Restore(ArchiveTarget(op), {}, {}, deadline));
+  } else if (dir.Has(Marker::kRewinding)) {
     MAINSTAY_ASSIGN_OR_RETURN(Target target, Find(op, &answer, deadline));
     MAINSTAY_RETURN_IF_ERROR(ReadSettings(&target, deadline));
     MAINSTAY_RETURN_IF_ERROR(
@@ -113,7 +118,9 @@ absl::Status SourceFollower::Start(const election::EngineRequest& op, MonoTime d
   if (!absl::IsDeadlineExceeded(open) || !postmaster_.StillStarting()) return open;
   // It may need more WAL before it takes connections (closed_standby.cc). Nothing can be compared until then, but
   // the server itself refuses the stream of another history.
-  if (const absl::StatusOr<Target> target = Find(op, &answer, deadline); target.ok()) {
+  if (archive_ != nullptr) {
+    MAINSTAY_RETURN_IF_ERROR(FeedClosed(deadline));
+  } else if (const absl::StatusOr<Target> target = Find(op, &answer, deadline); target.ok()) {
     MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(link_.session(), *target, deadline));
     MAINSTAY_ASSIGN_OR_RETURN(const RoleState role, leader_.RoleFor(*target, ""));
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
@@ -126,6 +133,7 @@ absl::Status SourceFollower::Start(const election::EngineRequest& op, MonoTime d
 
 absl::StatusOr<LogEnd> SourceFollower::Lead(const election::EngineRequest& op, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(instance_.dir.ForgetUnopened());
+  if (archive_ != nullptr && !conf_.role().leads_standbys()) archive_->Forget();
   MAINSTAY_RETURN_IF_ERROR(Start(op, deadline));
   deadline = Soon(deadline, kStepTimeout);
   MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
@@ -182,6 +190,7 @@ absl::StatusOr<Ancestry> SourceFollower::Compare(const Target& target, const Pri
 
 absl::Status SourceFollower::Follow(const election::EngineRequest& op, election::SourceFindings* findings,
                                     MonoTime deadline) {
+  if (archive_ != nullptr) return FollowArchive(op, findings, deadline);
   SourceAnswer answer;
   absl::StatusOr<Target> target = Find(op, &answer, deadline);
   const MonoTime soon = Soon(deadline, kStepTimeout);
@@ -240,6 +249,7 @@ absl::StatusOr<Position> SourceFollower::Drain(MonoTime deadline) {
 }
 
 void SourceFollower::Report(election::DbReport* report) {
+  if (archive_ != nullptr) return ReportArchive(report);
   const SourceOptions& source = instance_.options.source;
   if (source.addresses.empty()) return;
   const std::optional<election::Site> site =

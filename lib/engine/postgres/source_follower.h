@@ -2,12 +2,16 @@
 // the facts by which the election judges a promotion or a demotion (source_findings.cc). To the Follower the
 // source is a primary like any other; but what it lacks is discarded only on the election's word.
 //
+// A source that is an archive takes another way through the same operations (source_by_archive.cc).
+//
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SOURCE_FOLLOWER_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_SOURCE_FOLLOWER_H_
 
 #include <string>
+#include <vector>
 
+#include "lib/engine/postgres/conf/source_archive.h"
 #include "lib/engine/postgres/follower.h"
 #include "lib/engine/postgres/source_link.h"
 #include "lib/engine/postgres/source_watch.h"
@@ -36,6 +40,11 @@ class SourceFollower {
   // Why a foreign source could not replay this cluster's WAL; "" if it could, or is not known.
   absl::StatusOr<std::string> LowerLimits(MonoTime deadline);
 
+  // These do nothing unless the source is an archive.
+  void Hold();                                                     // no WAL arrives until the next probe
+  void NoteReplay(uint64_t replayed, election::DbReport* report);  // with each probe of a standby
+  absl::Status CheckOwnPassword(std::vector<std::string>* problems, MonoTime deadline);
+
  private:
   // source_follower.cc
   absl::StatusOr<Target> Find(const election::EngineRequest& op, SourceAnswer* answer, MonoTime deadline);
@@ -48,7 +57,22 @@ class SourceFollower {
   // source_findings.cc
   absl::StatusOr<Position> CatchUp(const election::EngineRequest& op, SourceAnswer* answer,
                                    MonoTime deadline);
+  absl::Status ReadOwnLog(uint64_t end, const ControlData& control, election::SourceFindings* findings,
+                          MonoTime deadline);
   absl::StatusOr<bool> FollowsUs(const SourceAnswer& answer, MonoTime deadline);
+  // source_by_archive.cc
+  Target ArchiveTarget(const election::EngineRequest& op) const;
+  absl::StatusOr<std::string> CloneArchive(MonoTime deadline);
+  absl::Status FeedClosed(MonoTime deadline);
+  void SetDuty(bool running);
+  absl::StatusOr<ArchiveSight> FreshSight(MonoTime until, MonoTime deadline);
+  election::SourceReport Judge(const ArchiveSight& sight) const;
+  absl::Status FollowArchive(const election::EngineRequest& op, election::SourceFindings* findings,
+                             MonoTime deadline);
+  absl::Status AskArchiveAsPrimary(election::SourceFindings* findings, MonoTime deadline);
+  absl::Status AskArchive(const election::EngineRequest& op, election::SourceFindings* findings,
+                          MonoTime deadline);
+  void ReportArchive(election::DbReport* report);
 
   const Instance instance_;
   const SettingsGuard& guard_;
@@ -61,6 +85,8 @@ class SourceFollower {
   Follower& follower_;
   SourceLink link_;
   SourceWatch watch_;
+  SourceArchive* const archive_;  // null: the source is a server
+  ArchiveDuty duty_;
 };
 
 inline constexpr char kWaitsForAny[] =

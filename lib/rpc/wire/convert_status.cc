@@ -183,6 +183,8 @@ void ToProto(const SourceView& in, v1::SourceStatus* out) {
   out->set_state(ToProto(in.state));
   out->set_streaming(in.streaming);
   if (in.lag_bytes) out->set_lag_bytes(*in.lag_bytes);
+  out->set_archive(in.archive);
+  if (in.archived_ms != 0) *out->mutable_archived_until() = TimeUtil::MillisecondsToTimestamp(in.archived_ms);
 }
 
 void SetTime(int64_t unix_ms, google::protobuf::Timestamp* out) {

@@ -40,6 +40,28 @@ TEST(SourceConfig, NoSettingIsTakenAndIgnored) {
     EXPECT_THAT(LoadWithSource(text).Problems(), HasSubstr("remove")) << text;
 }
 
+TEST(SourceConfig, AnArchiveIsInTheOwnStorageUnlessAnotherIsNamed) {
+  const std::string backup = "backup: {url: 's3://b/db', credentials: /keys}\n";
+  const LoadedConfig own = LoadWithSource(backup + "source: {cluster: east}");
+  ASSERT_TRUE(own.ok()) << own.Problems();
+  EXPECT_TRUE(own.config.settings.has_source);
+  EXPECT_EQ(own.config.source.storage.credentials, "/keys");
+  const LoadedConfig other = LoadWithSource(backup + "source: {cluster: demo, url: 'file:///east'}");
+  ASSERT_TRUE(other.ok()) << other.Problems();
+  EXPECT_EQ(other.config.source.storage.credentials, "");
+  for (const auto& [text, words] :
+       {std::pair("source: {cluster: demo}", "own archive"),
+        {"source: {cluster: demo, url: 's3://b/db/?region=x', credentials: /k}", "own archive"},
+        {"source: {url: 'file:///east'}", "needs source.cluster"},
+        {"source: {cluster: east, credentials: /k}", "needs source.url"},
+        {"source: {cluster: east, address: old}", "source.address"},
+        {"source: {cluster: east, tls: disable}", "source.address only"},
+        {"source: {cluster: ../east}", "names no archive"},
+        {"source: {cluster: east}\nrestore: {cluster: east}", "remove one"}})
+    EXPECT_THAT(LoadWithSource(backup + text).Problems(), HasSubstr(words)) << text;
+  EXPECT_THAT(LoadWithSource("source: {cluster: east}").Problems(), HasSubstr("source.url"));
+}
+
 TEST(SourceConfig, AUrlIsRefusedWithoutItsPassword) {
   const std::string problems =
       LoadWithSource("source: {address: 'postgres://u:secret@old/db', tls: disable}").Problems();

@@ -11,7 +11,7 @@
 {{- define "postgresql.testScript" -}}
 {{- $tested := include "postgresql.tested" . | fromJson -}}
 {{- $db := $tested.db -}}{{- $name := $tested.name -}}
-{{- $source := (.Values.source | default dict).address -}}
+{{- $source := include "postgresql.source" . | fromJson -}}
 {{- $leaderPort := int (include "postgresql.source.service" . | fromJson).port -}}
 {{- $anyPort := ternary .Values.service.any.port .Values.service.primary.port .Values.service.any.enabled }}
 PATH={{ include "postgresql.binDir" $ }}:$PATH
@@ -27,12 +27,14 @@ leader() { sql "$LEADER" {{ $leaderPort }} "$1"; }
 ask() { follows=$(leader "SELECT pg_is_in_recovery()"); }
 again ask
 if [ "$follows" = t ]; then
+  {{- if $source.address }}
   streams() { [ "$(leader "SELECT count(*) FROM pg_stat_wal_receiver")" = 1 ]; }
   again streams
+  {{- end }}
   {{- if .Values.service.any.enabled }}
   again sql "$ANY" {{ int $anyPort }} "SELECT 1" > /dev/null
   {{- end }}
-  echo "the cluster streams from its source and serves reads; nothing was written"
+  echo "the cluster {{ ternary "streams from" "follows" (empty $source.cluster) }} its source and serves reads; nothing was written"
   exit 0
 fi
 {{- end }}
@@ -68,7 +70,7 @@ again pg_isready -h "$ANY" -p {{ int $anyPort }}
   (dict "name" "PGPASSFILE" "value" "/tmp/pgpass")
   (dict "name" "PRIMARY" "value" (include "mainstay.clientHost" .))
   (dict "name" "ANY" "value" (printf "%s.%s.svc" $any .Release.Namespace)) -}}
-{{- if (.Values.source | default dict).address -}}
+{{- if include "postgresql.source" . | fromJson -}}
 {{- $env = append $env (dict "name" "LEADER" "value" (printf "%s.%s.svc" (include "mainstay.serviceName" (dict "root" . "key" "source")) .Release.Namespace)) -}}
 {{- end -}}
 {{- include "mainstay.test" (dict "root" . "image" (include "postgresql.image" .) "pullPolicy" .Values.image.pullPolicy "script" (include "postgresql.testScript" .)
