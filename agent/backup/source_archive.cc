@@ -225,14 +225,16 @@ void FollowedArchive::Set(const ArchiveDuty& duty) {
 }
 
 void FollowedArchive::Hold() {
+  bool fed = false;
   {
     const std::lock_guard<std::mutex> lock(reader_->mutex);
     reader_->held = true;
     ++reader_->holds;
+    fed = reader_->duty.feeds;
   }
   const std::lock_guard<std::mutex> changes(reader_->changing);
   // If it stays, it only takes room until the next segment is written.
-  unlink(absl::StrCat(reader_->data_dir, "/pg_wal", backup::kFeedTemporary).c_str());
+  if (fed) unlink(absl::StrCat(reader_->data_dir, "/pg_wal", backup::kFeedTemporary).c_str());
 }
 
 void FollowedArchive::Forget() {

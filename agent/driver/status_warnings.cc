@@ -127,10 +127,13 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
   }
   if (!s.set->has_source || !site.following || source.streaming) return;
   const bool failed = extras.failure.operation == "follow_source";
+  const std::string guess = source.archive && !source.problem.empty()
+                                ? source.problem
+                                : "if this lasts, run `mainstay source check`";
   rpc::Warn(v, Topic::kOther,
             (source.archive ? "This cluster does not advance in its source's archive: "
                             : "This cluster does not stream from its source: ") +
-                (failed ? extras.failure.detail : "if this lasts, run `mainstay source check`") + ".");
+                (failed ? extras.failure.detail : guess) + ".");
 }
 
 void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* v) {

@@ -1,4 +1,5 @@
-// Looks up users of the operating system.
+// Looks up users of the operating system: for messages, and to learn whether peer authentication can work, which
+// needs a passwd entry.
 #ifndef MAINSTAY_LIB_BASE_USER_H_
 #define MAINSTAY_LIB_BASE_USER_H_
 

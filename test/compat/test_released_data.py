@@ -124,6 +124,14 @@ class ReleasedData(unittest.TestCase):
         self.assertEqual({backup["backup"] for backup in archive["backups"]}, set(self.expected["backups"]))
         self.assertEqual(self.restored_rows(now), added)  # a released base backup, then the WAL of both versions
 
+    def test_a_new_cluster_follows_the_archive(self):
+        self.member.wipe()
+        os.unlink(pathlib.Path(self.c.lock_dir, "lock.json"))
+        self.c.overrides.update({"source/cluster": self.c.name, "source/url": self.c.overrides.pop("backup/url"), "source/identity": self.c.identity()})
+        self.c.start().wait("it replays", lambda: (self.member.status() or {}).get("source", {}).get("streaming"), BOUND)
+        last = max(self.expected["dumps"].items())[1]
+        self.c.wait("it has the last rows that were archived", lambda: rows(self.member) in (last, self.expected["rows"]), BOUND)
+
     def test_the_base_backups_verify(self):
         for backup in self.expected["backups"]:
             with self.subTest(backup):

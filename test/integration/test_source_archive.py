@@ -5,7 +5,7 @@ import os
 import re
 import shutil
 
-from archive_case import PUBLIC, ArchivingCluster
+from archive_case import PUBLIC, ArchivingCluster, s3_server
 from base import main, say
 from harness import APP
 from source_sites import Site, SourceCase, assert_nothing_lost, swap
@@ -47,6 +47,12 @@ class ArchiveSite(ArchivingCluster, Site):
 
     def storage_down(self, down=True):
         self.storage.storage.control({"faults": ["503"] * 100000 if down else []})
+
+    def refuse_wal(self, refuse=True):
+        def before(command, path):
+            if refuse and command == "PUT" and "/wal/" in path:
+                raise s3_server.Refused(503, "SlowDown")
+        self.storage.storage.before = before
 
     def objects(self, pattern):
         with self.storage.storage.lock:
@@ -138,7 +144,7 @@ class Following(ArchiveCase):
         east.write(1)
         west.wait_rows(1)
         east.storage_down()
-        west.wait_warning("does not advance in its source's archive")
+        west.wait_warning("503")
         say(west.ask("status").stdout)
         east.write(2)
         east.members[0].stop()
@@ -207,6 +213,11 @@ class Check(ArchiveCase):
 
     def test_each_mistake_is_named_and_an_encrypted_archive_is_followed(self):
         east, west = self.sites(storage="directory", overrides={"backup/recipients": [PUBLIC]})
+        passwords = west.overrides["postgresql/password_file"] = os.path.join(west.secrets, "passwords")
+        self.assert_problem(west, "password_file cannot be used")
+        with open(east.password_file, encoding="ascii") as theirs, open(passwords, "w", encoding="ascii", opener=lambda path, flags: os.open(path, flags, 0o600)) as f:
+            f.write(theirs.read().replace("mainstay_repl:", "mainstay_repl:other"))
+        west.own(passwords)
         west.overrides["source/cluster"] = "north"
         self.assert_problem(west, "has no archive of north")
         west.overrides["source/cluster"] = "east"
@@ -235,6 +246,7 @@ class Check(ArchiveCase):
         say(west.source_verb("check").stdout)
         east.write(1)
         west.wait_rows(1)
+        west.wait("the status names the password", lambda: "has another password at the source" in json.dumps(west.members[0].status()), 90, 0.5)
 
 
 class Swaps(ArchiveCase):
@@ -257,7 +269,14 @@ class Swaps(ArchiveCase):
         east.storage_down()
         self.assert_refused(east, "demote", because="would not take the token")
         east.storage_down(False)
-        east.wait("east is demoted", lambda: east.ask("demote", check=False).returncode == 0, 60, 1)
+        east.wait("east could be demoted", lambda: east.ask("demote", "--dry-run", check=False).returncode == 0, 60, 1)
+        east.refuse_wal()
+        east.wait_writes(load, 20)
+        answer = east.holder().ctl("demote", timeout=10, check=False)
+        self.assertIn("not in its archive yet", " ".join((answer.stdout + answer.stderr).split()))
+        self.assert_refused(west, "promote", because="run `mainstay demote` there")
+        east.refuse_wal(False)
+        west.wait_warning("the source has handed over")
         self.assert_refused(east, "promote", because="has not handed over")
         west.ask("demote")
         self.assert_refused(west, "promote", because="has not handed over")
