@@ -188,6 +188,8 @@ bool ParseCluster(const std::vector<std::string>& w, Scenario* s, std::string* p
       p.upgrade_fail_pm = 1000;
     else if (w[i] == "short-hold")
       p.hold_ms = 8000;
+    else if (w[i] == "by-archives")  // the sites' reports are judged as those that come from an archive
+      p.archives = 1;
     else if (w[i] == "one-later")
       p.initial = p.members - 1;
     else if (w[i].size() == 1 && std::isdigit(static_cast<unsigned char>(w[i][0])) != 0)

@@ -78,6 +78,7 @@ std::string ToJson(const ArchiveInfo& info) {
                       {"former", info.former},
                       {"reason", info.reason}};
   if (!info.former_system_id.empty()) json["former_system_id"] = info.former_system_id;
+  if (info.from_fork) json["from_fork"] = true;
   return DumpJson(json) + "\n";
 }
 
@@ -102,6 +103,7 @@ absl::StatusOr<ArchiveInfo> ParseArchiveInfo(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.former, view.StringOr("former", 64, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.reason, view.StringOr("reason", 1024, ""));
   MAINSTAY_ASSIGN_OR_RETURN(out.former_system_id, view.StringOr("former_system_id", 64, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.from_fork, view.BoolOr("from_fork", false));
   if (!IsId(out.id)) return view.Wrong("archive", "a name such as 20261224t001500z_7f3a");
   return out;
 }
