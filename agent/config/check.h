@@ -38,6 +38,7 @@ VolumesConfig ConvertVolumes(const v1::AgentConfig& m);
 // And for the section source (source.cc).
 void CheckSource(const v1::AgentConfig& m, const AddProblem& add);
 engine::postgres::SourceOptions ConvertSource(const v1::AgentConfig& m);
+engine::redis::SourceOptions ConvertRedisSource(const v1::AgentConfig& m);
 
 // Helpers of the check*.cc and section_*.cc files.
 Duration ToDuration(const google::protobuf::Duration& d);

@@ -24,6 +24,7 @@
 #include "lib/election/settings.h"
 #include "lib/engine/description.h"
 #include "lib/engine/postgres/conf/options.h"
+#include "lib/engine/redis/conf/source_options.h"
 
 namespace mainstay::v1 {
 class AgentConfig;
@@ -251,6 +252,7 @@ struct Config {
   BackupConfig backup;
   RestoreConfig restore;
   engine::postgres::SourceOptions source;
+  engine::redis::SourceOptions redis_source;
 
   Duration probe_interval{};
   Duration probe_timeout{};

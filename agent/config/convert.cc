@@ -145,6 +145,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.kubernetes = ToKubernetes(m);
   c.volumes = ConvertVolumes(m);
   c.source = ConvertSource(m);
+  c.redis_source = ConvertRedisSource(m);
   c.tls = ToTls(m);
   c.http = ToHttp(m);
   c.metrics = ConvertMetrics(m.metrics());

@@ -4,6 +4,7 @@
 #include "agent/convert/bitnami.h"
 #include "agent/convert/settings.h"
 #include "agent/convert/sources.h"
+#include "agent/convert/standby.h"
 #include "agent/convert/words.h"
 
 namespace mainstay::convert {
@@ -95,6 +96,14 @@ void FromBitnamiRedis(Conversion* c) {
     TakeInstances(c, root["cluster.slaveCount"].Or(root["replica.replicaCount"]), sentinel ? 0 : 1);
   Skip(root["replica.replicaCount"], "it does not count here");
   BitnamiRedisUser(c, pods, sentinel);
+  for (const Field master : {root["sentinel.externalMaster"], replica["externalMaster"]}) {
+    if (!master["enabled"].IsTrue() || c->follows) {
+      Skip(master, c->follows ? "a cluster has only one source" : "it is off");
+      continue;
+    }
+    TakeExternalMaster(c, master, root["tls.enabled"].IsTrue());
+    if (c->follows) Accept(master["enabled"], "source.address");
+  }
   for (const Field text : {root["commonConfiguration"], root["configmap"], pods["configuration"]})
     TakeParameters(c, text);
   TakeFlags(c, pods["extraFlags"]);

@@ -16,7 +16,7 @@ namespace {
 constexpr char kOwnVolumes[] =
     "backup backup-storage backups cookie data definitions identity init-* mainstay* own-definitions "
     "password-secret "
-    "passwords redis-tls restore sentinel server-tls shm socket source-ca tls tls-ca tmp users* wal";
+    "passwords redis-tls restore sentinel server-tls shm socket source source-ca tls tls-ca tmp users* wal";
 constexpr char kOwnContainers[] = "mainstay* prepare postgres redis rabbitmq";
 constexpr char kOwnPaths[] =
     "/tmp /dev/shm /etc/passwd /data /run/redis /var/run/postgresql /var/lib/postgresql "

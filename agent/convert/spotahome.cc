@@ -2,6 +2,7 @@
 #include "agent/convert/pods.h"
 #include "agent/convert/settings.h"
 #include "agent/convert/sources.h"
+#include "agent/convert/standby.h"
 
 namespace mainstay::convert {
 namespace {
@@ -25,7 +26,7 @@ sentinel.serviceAnnotations | strings | sentinel.service.annotations
 sentinel.customConfig | differs | the election has its own timings; see mainstay.election
 sentinel.* | skip | no Sentinel runs: the agents answer on its port
 labelWhitelist | skip | labels are not handed down; see commonLabels and podLabels
-bootstrapNode | no | a cluster cannot follow another server; this one starts empty, and takes writes
+bootstrapNode.allowSentinels | skip | no Sentinel runs: the agents answer on its port
 )";
 
 void SpotahomeStorage(Conversion* c, Field storage) {
@@ -68,6 +69,7 @@ void FromSpotahome(Conversion* c) {
     c->SetPlain("redis.users.default.password", "false");
     c->Remark(Verdict::kDefault, "auth", "redis.users.default.password = false: clients need no password");
   }
+  TakeExternalMaster(c, spec["bootstrapNode"], /*tls=*/false);
   for (const Field rename : redis["customCommandRenames"].Elements()) {
     if (!ForbidCommand(c, rename["from"].text())) continue;
     for (const View key : {"from", "to"})

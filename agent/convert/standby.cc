@@ -16,8 +16,7 @@ constexpr char kNoStream[] =
     "a cluster follows only a server that it can stream from; this one starts empty, and takes writes";
 
 // libpq takes several hosts with commas.
-bool TakeAddress(Conversion* c, Field host, Field port) {
-  int number = 5432;
+bool TakeAddress(Conversion* c, Field host, Field port, int number = 5432) {
   if (port && (!absl::SimpleAtoi(port.text(), &number) || number < 1 || number > 65535)) {
     Reject(port, "source.address takes one port from 1 to 65535 for each host");
     return false;
@@ -136,6 +135,27 @@ void TakeCnpgReplica(Conversion* c, Field spec) {
     Refuse(replica, kNoStream);
   }
   Refuse(spec["externalClusters"], c->follows ? "a cluster has only one source" : kNoStream);
+}
+
+void TakeExternalMaster(Conversion* c, Field master, bool tls) {
+  if (!TakeAddress(c, master["host"], master["port"], 6379)) return Refuse(master, kNoStream);
+  if (tls) {
+    c->SetText("source.tls", "verify-ca");  // as Redis itself verifies no name
+    AskForAuthority(c);
+    c->Step("If the source asks for a client certificate, set source.certSecret.");
+  } else {
+    c->SetText("source.tls", "disable");
+  }
+  const Field made = c->Value("redis.users.default");
+  if (made["password"] || made["existingSecret"]) return;
+  // The chart generates no password beside a source. This is the Secret that Bitnami's chart made.
+  const std::string secret = c->name.empty() ? c->alias : c->name;
+  Node& user = c->values.At("redis.users.default");
+  for (const View key : {"secretName", "secretKeys"}) user.Erase(key);
+  user.Put("existingSecret", Node::String(secret));
+  user.Put("existingSecretKey", Node::String("redis-password"));
+  c->Step(
+      absl::StrCat("Create the Secret ", secret, " with the source's password in its key redis-password."));
 }
 
 void KeepPasswordsOfSource(Conversion* c) {

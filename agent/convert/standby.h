@@ -10,6 +10,9 @@ namespace mainstay::convert {
 void TakeZalandoStandby(Conversion* c, Field standby);
 void TakeCnpgReplica(Conversion* c, Field spec);
 
+// Of Redis: a block with `host` and `port`. Call it after the user default is converted.
+void TakeExternalMaster(Conversion* c, Field master, bool tls);
+
 // The roles of a cluster that follows come with their passwords, so the chart must generate none. Call it last.
 void KeepPasswordsOfSource(Conversion* c);
 

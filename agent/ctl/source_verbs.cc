@@ -13,7 +13,7 @@ void AddSourceVerbs(Grammar* root, CommandLine* p) {
     app->Add("--set", &p->agent.sets, "path=value, overrides file and environment; repeatable");
     return app;
   };
-  add("prepare", "print the SQL that creates Mainstay's roles at the source, and its lines of pg_hba.conf");
+  add("prepare", "print the commands that create Mainstay's login at the source, and the remaining steps");
   add("check", "list what would go wrong with a copy of the source; changes nothing")
       ->Add("--timeout", &p->timeout, "how long to wait, such as 5m")
       .ShowDefault();
@@ -31,7 +31,7 @@ int StartSourceVerb(const CommandLine& p, const Program& program) {
   agent::ConfigSource source;
   agent::LoadedConfig loaded;
   if (!LoadAndReport(flags, program, &source, &loaded)) return kExitUsage;
-  if (!loaded.config.engine->has_source) return refuse("this is for PostgreSQL only");
+  if (!loaded.config.engine->has_source) return refuse("this is for PostgreSQL, Redis and Valkey only");
   if (program.run_source == nullptr)
     return refuse("this program was built without PostgreSQL's client library");
   return program.run_source(p.verb, loaded.config, p.common.timeout, program);

@@ -123,6 +123,9 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
   } else if (v->source->handed_over && source.state != SourceState::kWritable) {
     rpc::Warn(v, Topic::kWrites,
               "This cluster has handed over, and has not seen the source accept writes since. Promote it.");
+  } else if (site.following && s.set->volatile_data && source.state == SourceState::kClosed &&
+             !source.problem.empty()) {
+    rpc::Warn(v, Topic::kWrites, "No site accepts writes: " + source.problem + ".");
   }
   if (!s.set->has_source || !site.following || source.streaming) return;
   const bool failed = extras.failure.operation == "follow_source";

@@ -73,6 +73,7 @@ engine::redis::Options RedisOptions(const Config& config, audit::Log* log,
   o.last_error = [last_error = std::move(last_error)] { return last_error->Get(); };
   o.behind_services = config.lock != LockKind::kFile;
   o.known_address = Incarnation::RanBefore(config.shim_socket);
+  o.source = config.redis_source;
   o.settings = RedisSettings(config);
   return o;
 }
@@ -155,11 +156,11 @@ absl::StatusOr<BuiltEngine> BuildRedis(const Config& config, Outputs* outputs) {
 
 EngineDeadlines RedisDeadlines(const Config& config) {
   const RedisConfig& r = config.redis;
-  return {
-      .found = config.restore.cluster.empty() ? std::chrono::seconds(30) : r.sync_timeout + r.start_timeout,
-      .follow = r.sync_timeout + r.start_timeout,
-      .reopen = 2 * r.start_timeout,                    // a restore saves before it loads
-      .stop = r.stop_timeout + config.settings.fence};  // clean, then killed
+  const bool copies = !config.restore.cluster.empty() || config.redis_source.configured();
+  return {.found = copies ? r.sync_timeout + r.start_timeout : std::chrono::seconds(30),
+          .follow = r.sync_timeout + r.start_timeout,
+          .reopen = 2 * r.start_timeout,                    // a restore saves before it loads
+          .stop = r.stop_timeout + config.settings.fence};  // clean, then killed
 }
 
 class RedisMetricsPart final : public DatabaseMetrics {

@@ -56,6 +56,7 @@ sentinel::View ToSentinelView(const rpc::StatusView& status, uint16_t port, Dura
   view.voters = std::max<int>(1, static_cast<int>(status.members.size()));
   int reached = 0;
   view.can_elect = false;
+  view.follows = rpc::Follows(status);
   for (const rpc::MemberView& m : status.members) {
     const bool self = m.name == status.member;
     const std::optional<sentinel::Address> address = ToAddress(m.db_address);
@@ -66,12 +67,13 @@ sentinel::View ToSentinelView(const rpc::StatusView& status, uint16_t port, Dura
                        (!self || (status.lock.permitted_until > now && status.database.writable));
     if (leads) view.primary = *address;
     if (!self) view.peers.push_back({sentinel::IdOf(status.cluster, m.name), {address->host, port}, heard});
-    if (m.role == election::Role::kPrimary || m.name == status.leader) continue;
+    const bool standby_leader = m.role == election::Role::kStandbyLeader;
+    if (m.role == election::Role::kPrimary || (m.name == status.leader && !standby_leader)) continue;
     const bool runs = heard && m.state == election::DbState::kRunning;
     view.replicas.push_back({.address = *address,
                              .run_id = "",
                              .reachable = runs,
-                             .link_up = runs && m.role == election::Role::kReplica,
+                             .link_up = runs && (m.role == election::Role::kReplica || standby_leader),
                              .offset = static_cast<int64_t>(m.offset),
                              .priority = m.no_failover ? 0 : m.priority});
     view.can_elect = view.can_elect || (runs && !m.no_failover);

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/private_shim.h"
+#include "agent/source/redis.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf/passwords.h"
@@ -23,7 +24,7 @@ namespace mainstay::ctl {
 namespace {
 
 namespace postgres = engine::postgres;
-using Kind = postgres::SourceFinding::Kind;
+using Kind = engine::SourceFinding::Kind;
 
 constexpr char kAsDatabaseUser[] = "run this as the database's user, such as `sudo -u postgres mainstay ...`";
 
@@ -129,10 +130,10 @@ bool HasPasswdEntry() {
   return getpwuid_r(geteuid(), &entry, buffer, sizeof buffer, &found) == 0 && found != nullptr;
 }
 
-int Report(const postgres::SourceCheckResult& result, const Program& program) {
+int Report(const engine::SourceCheckResult& result, const Program& program) {
   if (!result.server.empty()) *program.out << "source: " << result.server << "\n";
   int problems = 0, warnings = 0, unchecked = 0;
-  for (const postgres::SourceFinding& f : result.all) {
+  for (const engine::SourceFinding& f : result.all) {
     ++(f.kind == Kind::kProblem ? problems : f.kind == Kind::kWarning ? warnings : unchecked);
     *program.out << (f.kind == Kind::kProblem   ? "problem"
                      : f.kind == Kind::kWarning ? "warning"
@@ -167,9 +168,15 @@ int RunSourceVerb(const std::string& verb, const agent::Config& config, Duration
                   const Program& program) {
   const postgres::Options options = SourceVerbOptions(config);
   absl::StatusOr<int> code = kExitOk;
-  if (verb == "source check") {
+  const bool redis = config.engine->section == engine::kRedis.section;
+  if (verb == "source check" && redis) {
+    const absl::StatusOr<engine::SourceCheckResult> result = CheckRedisSource(config, timeout);
+    code = result.ok() ? absl::StatusOr<int>(Report(*result, program)) : result.status();
+  } else if (verb == "source check") {
     code = Check(config, options, timeout, program);
-  } else if (const absl::Status prepared = Prepare(options, program); !prepared.ok()) {
+  } else if (const absl::Status prepared =
+                 redis ? PrepareRedisSource(config, program) : Prepare(options, program);
+             !prepared.ok()) {
     code = prepared;
   }
   if (code.ok()) return *code;

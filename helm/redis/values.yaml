@@ -160,6 +160,26 @@ restore:
   # -- Secret with the key `identity`: the private key of an encrypted archive. May be deleted once the cluster exists.
   identitySecret: ""
 
+source:
+  # -- host:port of a Redis or Valkey that a new cluster copies and then follows, until you run `mainstay promote`; several with commas. A
+  # cluster that exists keeps its role, and follows it only after `mainstay demote`. Every user with a password then needs existingSecret in
+  # redis.users. Two releases that follow each other need the same replication password (redis.existingSecret).
+  address: ""
+  # -- Secret with the key ca.crt: the authority of the source's certificate.
+  caSecret: ""
+  # -- verify-full, verify-ca (the certificate need not name the host) or disable.
+  tls: verify-full
+  # -- Secret with tls.crt and tls.key, if the source asks for a client certificate.
+  certSecret: ""
+  # -- A user that the source has already, such as default. Empty: the one that `mainstay source prepare` creates.
+  user: ""
+  # -- Secret with that user's password.
+  existingSecret: ""
+  # -- Its key.
+  existingSecretKey: password
+  # -- host:port at which a source that is not Mainstay reaches this cluster after the promotion. Empty: the Service <cluster>-source.
+  returnAddress: ""
+
 # -- CPU and memory of the server. Unless you set maxmemory, it is half of the memory limit: buffers of clients and replicas, and copies
 # while it saves, come on top.
 resources:
@@ -235,6 +255,16 @@ service:
     annotations: {}
     loadBalancerSourceRanges: []
     externalTrafficPolicy: ""
+  # -- Service <cluster>-source, for source.address of another site: the primary or, while this cluster follows, its standby leader.
+  # Same settings. A release with source.address has it in any case.
+  source:
+    enabled: false
+    type: ClusterIP
+    port: 6379
+    nodePort: null
+    annotations: {}
+    loadBalancerSourceRanges: []
+    externalTrafficPolicy: ""
 # -- IPv4 or IPv6: the family of the pods' first address. Agents detect it; only older agents need this.
 ipFamily: IPv4
 
@@ -291,6 +321,9 @@ networkPolicy:
   strict: false
   # -- Peers ({podSelector, namespaceSelector, ipBlock}) that may use the database. Empty: everybody.
   clients: []
+  # -- Peers that are the other site: they may use the database, too, and the pods may reach only them as their source. Empty: any address,
+  # on the ports of source.address.
+  source: []
   # -- Peers that may scrape. Empty: everybody.
   monitoring: []
   # -- Peers that are the API server (an ipBlock). Empty: any address, on apiServerPorts.

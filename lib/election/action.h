@@ -51,6 +51,7 @@ struct EngineRequest {
   PersistentState memory;     // kFreeze, kRemember, kPromote, kReopen: made durable before anything else
   Site site;                  // what the holder's database shows to the other site
   bool discard = false;       // kFollowSource
+  bool close_source = false;  // kAskSource: if the source is `closable`, close it first
 };
 
 struct SendFreeze {

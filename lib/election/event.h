@@ -94,7 +94,10 @@ struct SourceFindings {
   bool follows_us = false;    // the source streams from the local database
   int64_t last_write_ms = 0;  // Unix time of the last transaction here, for display; 0: unknown
   std::string obstacle;       // why the engine advises against changing this cluster's role
+  bool closable = false;  // the source accepts writes, and the engine could make it a replica of this cluster
   // A failed kFollowSource:
+  bool amnesic =
+      false;  // the source may have lost data by a restart, rather than its last writes by a failover
   bool diverged = false;  // the source accepts writes, and only a rewind or a clone lets these data follow it
   uint64_t shared = 0;    // up to here both logs are known to be the same
   bool harmless = false;  // the local log after that holds no write of a client

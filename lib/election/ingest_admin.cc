@@ -34,7 +34,7 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
   if (e.kind == AdminKind::kRestore && s.view->site.following)
     return "this cluster follows a source: restore there, or promote this one first";
   if (e.kind == AdminKind::kDemote && !c.set().has_source)
-    return "there is no source to follow: set source.address on every member (PostgreSQL only)";
+    return "there is no source to follow: set source.address on every member";
   if (e.kind == AdminKind::kPromote && s.view->site == Site{})
     return "this cluster has never followed a source";
   if (e.kind == AdminKind::kForget) {

@@ -193,7 +193,9 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
     case EngineOp::kStop:
     case EngineOp::kKill:
       if (s.demotion) s.demotion->log_end = CleanEnd(s, e, op);
-      s.db.state = DbState::kStopped;
+      // After a demotion the same process leads the standbys, so its data must not count as gone.
+      s.db.state =
+          c.set().volatile_data && s.next_site && CleanEnd(s, e, op) ? DbState::kRunning : DbState::kStopped;
       s.db.writable = false;
       s.open_epoch = 0;
       break;

@@ -165,9 +165,9 @@ void ActHandoverStop(Context& c) {
 static bool StopEnded(const State& s) { return s.handover->step == Handover::Step::kStop && EngineIdle(s); }
 
 bool StoppedForHandover(const State& s) {
-  // Redis runs on without taking writes, so while a restore records its term, a probe may see it running, or hang
-  // and repeat its last report.
-  const bool closed = s.set->volatile_data && s.restore && (Restoring(s) || !s.db.writable);
+  // Redis runs on without taking writes, so while a restore or a demotion records its term, a probe may see it
+  // running, or hang and repeat its last report.
+  const bool closed = s.set->volatile_data && (s.restore || s.next_site) && (Restoring(s) || !s.db.writable);
   return StopEnded(s) && (s.db.state == DbState::kStopped || closed) && s.open_epoch == 0;
 }
 

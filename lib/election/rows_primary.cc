@@ -110,7 +110,7 @@ bool Demoted(const Context& c) {
   const State& s = c.s;
   const bool answers = s.db.verdict == Verdict::kOk || s.db.verdict == Verdict::kSaturated;
   return c.set().volatile_data && s.open_epoch != 0 && s.db.state == DbState::kRunning && answers &&
-         !s.db.writable && EngineIdle(s) && !s.view->paused;
+         !s.db.writable && !s.standby_leader && EngineIdle(s) && !s.view->paused;
 }
 
 // The promotion checks that the process still has this term's data; if not, open.failed releases the lock.

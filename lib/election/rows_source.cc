@@ -65,7 +65,7 @@ void IngestSourceAsked(Context& c, const EngineDone& e) {
   if (e.ok) {
     s.admin->findings = e.findings;
   } else {
-    FinishAdminRequest(c, AdminStatus::kFailed, "nothing was changed: " + e.detail);
+    FinishAdminRequest(c, AdminStatus::kFailed, "nothing was changed here: " + e.detail);
   }
 }
 
@@ -110,7 +110,12 @@ bool SourceToAsk(const Context& c) {
 }
 
 void ActAskSource(Context& c) {
-  StartEngine(c, EngineOp::kAskSource, c.s.view->epoch);
+  EngineRequest op;
+  op.op = EngineOp::kAskSource;
+  op.epoch = c.s.view->epoch;
+  // Not while the lock's store is down: the promotion could not be recorded, and neither side would write.
+  op.close_source = Promotes(c.s) && !c.s.admin->dry_run && c.s.store_failures == 0;
+  StartEngine(c, std::move(op));
   c.s.admin->ask = c.s.engine.id;
 }
 

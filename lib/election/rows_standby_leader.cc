@@ -33,7 +33,8 @@ void StartFollowing(Context& c, bool discard) {
 bool MayDiscard(const State& s, const SourceFindings& f) {
   if (f.harmless || (Demoting(s) && s.admin->force)) return true;
   const Site& site = s.view->site;
-  return !site.superseded && f.shared >= site.end && f.own_end - std::min(f.own_end, f.shared) <= kMaxFork;
+  return !f.amnesic && !site.superseded && f.shared >= site.end &&
+         f.own_end - std::min(f.own_end, f.shared) <= kMaxFork;
 }
 
 }  // namespace

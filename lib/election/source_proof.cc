@@ -45,8 +45,20 @@ std::string RefuseWithoutStop(const SourceFindings& f, bool said_stopped) {
          "of this cluster, or make sure that it stays down and add --source-stopped";
 }
 
+// The log of in-memory data has no record of a clean shutdown, so only a source that runs can show where it ends.
+std::string RefuseWithoutReplica(const SourceFindings& f) {
+  if (f.source.state == SourceState::kUnreachable) {
+    return "the source does not answer (" + f.source.problem +
+           "), and only a running one can show that no write is missing";
+  }
+  if (!f.follows_us) return "the source is a replica of another server, which may accept writes";
+  return f.complete ? "" : Lacks(f, f.source.offset) + ", or open the source again with REPLICAOF NO ONE";
+}
+
 std::string RefuseWithoutProof(const State& s, const SourceFindings& f) {
   const SourceReport& source = f.source;
+  if (s.set->volatile_data && !source.mainstay && source.state != SourceState::kRefusing)
+    return RefuseWithoutReplica(f);
   switch (source.state) {
     case SourceState::kUnreachable:
       // A stream from there proves nothing by itself: it may be that of a demotion which is not confirmed (X1).
@@ -88,7 +100,12 @@ bool TokenIsForUs(const Site& own, const SourceReport& source) {
 }
 
 std::string RefusePromotion(const State& s, const SourceFindings& f) {
+  if (s.set->volatile_data && s.admin->source_stopped)
+    return "--source-stopped is for PostgreSQL; leave the source running, or add --accept-loss instead";
+  if (f.closable && f.source.state == SourceState::kWritable)
+    return s.admin->dry_run ? "" : "the lock's store does not answer, so the source was left open";
   if (f.source.state == SourceState::kWritable) {
+    if (s.set->volatile_data && !f.source.mainstay && !f.obstacle.empty()) return f.obstacle;
     return absl::StrCat("the source accepts writes; ",
                         f.source.mainstay ? "run `mainstay demote` there first"
                                           : "stop it cleanly, or make it a replica of this cluster");

@@ -42,10 +42,18 @@ inline constexpr Description kPostgresql = {.name = "postgresql",
                                             .has_dumps = true,
                                             .has_source = true,
                                             .has_wal_volume = true};
-inline constexpr Description kRedis = {
-    .name = "redis", .section = "redis", .has_backups = true, .has_stream = true, .volatile_data = true};
-inline constexpr Description kValkey = {
-    .name = "valkey", .section = "redis", .has_backups = true, .has_stream = true, .volatile_data = true};
+inline constexpr Description kRedis = {.name = "redis",
+                                       .section = "redis",
+                                       .has_backups = true,
+                                       .has_stream = true,
+                                       .has_source = true,
+                                       .volatile_data = true};
+inline constexpr Description kValkey = {.name = "valkey",
+                                        .section = "redis",
+                                        .has_backups = true,
+                                        .has_stream = true,
+                                        .has_source = true,
+                                        .volatile_data = true};
 inline constexpr Description kRabbitmq = {
     .name = "rabbitmq",
     .section = "rabbitmq",

@@ -183,8 +183,9 @@ IoStatus Stream::Handshake(const StreamTarget& target, MonoTime deadline) {
   SSL_set_bio(ssl_.get(), bio, bio);
   X509_VERIFY_PARAM* const verify = SSL_get0_param(ssl_.get());
   const bool numeric = IsAddress(target.server_name);
-  const int named = numeric ? X509_VERIFY_PARAM_set1_ip_asc(verify, target.server_name.c_str())
-                            : X509_VERIFY_PARAM_set1_host(verify, target.server_name.c_str(), 0);
+  const int named = target.any_name ? 1
+                    : numeric       ? X509_VERIFY_PARAM_set1_ip_asc(verify, target.server_name.c_str())
+                                    : X509_VERIFY_PARAM_set1_host(verify, target.server_name.c_str(), 0);
   if (named != 1)
     return {Io::kTlsFailed,
             absl::StrCat("\"", target.server_name, "\" is not a valid name for TLS verification")};

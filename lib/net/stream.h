@@ -10,7 +10,7 @@
 // CLOCK_MONOTONIC, which a suspend stops. Here poll(2) waits and CLOCK_BOOTTIME decides; one eventfd makes
 // any step end at once. (HTTP itself is Beast's: lib/net/http.h.)
 //
-// TLS: at least 1.2, chain and name (or address) always verified, SAN only (no common name), ALPN http/1.1.
+// TLS: at least 1.2, chain always verified, name (or address) by SAN only (no common name), ALPN http/1.1.
 // TCP: no delay, keepalive, and TCP_USER_TIMEOUT, so that a peer that vanished shows within kUserTimeout.
 // A name is resolved on a thread of its own, since getaddrinfo knows no deadline.
 //
@@ -64,6 +64,7 @@ struct StreamTarget {
   uint16_t port = 443;
   std::string server_name;                                     // name or address to verify
   Duration connect_timeout = std::chrono::milliseconds(1500);  // for each address
+  bool any_name = false;                                       // verify only the chain
 };
 
 class Stream {

@@ -18,6 +18,9 @@ groups:
       group by (namespace, mainstay_io_cluster) (
       mainstay:watched{rules="redis/job=\"mainstay-redis\""}
       unless on (namespace, mainstay_io_cluster) (mainstay_lease_held{job="mainstay-redis"} == 1 unless on (namespace, mainstay_io_cluster, instance) mainstay_writable{job="mainstay-redis"} == 0)
+      unless on (namespace, mainstay_io_cluster) (mainstay_source_following{job="mainstay-redis"} == 1 and on (namespace, mainstay_io_cluster, instance) mainstay_role{job="mainstay-redis", role="standby_leader"} == 1
+        and on (namespace, mainstay_io_cluster, instance) mainstay_lease_held{job="mainstay-redis"} == 1 and on (namespace, mainstay_io_cluster, instance) mainstay_up{job="mainstay-redis"} == 1
+        unless on (namespace, mainstay_io_cluster, instance) mainstay_problem{job="mainstay-redis", topic="writes"})
       unless on (namespace, mainstay_io_cluster) (mainstay_healthy{job="mainstay-redis"} == 1 unless on (namespace, mainstay_io_cluster) (mainstay_role{job="mainstay-redis", role=~"primary|standby_leader"} == 1 or mainstay_problem{job="mainstay-redis", topic="writes"}))
       and on (namespace, mainstay_io_cluster) (max_over_time(mainstay_writable{job="mainstay-redis"}[1h]) == 1 or mainstay_lease_epoch{job="mainstay-redis"} > 1 or max_over_time(mainstay:watched{rules="redis/job=\"mainstay-redis\""}[1h] offset 15m)))
     for: 1m
@@ -58,7 +61,9 @@ groups:
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} has to do without {{ $labels.member }}'
     expr: |-
       group by (namespace, mainstay_io_cluster, member) (mainstay_member_expected{job="mainstay-redis"} or label_replace(up{job="mainstay-redis", pod!=""}, "member", "$1", "pod", "(.+)")) unless group by (namespace, mainstay_io_cluster, member) (mainstay_healthy{job="mainstay-redis"} == 1 or label_replace(mainstay_up{job="mainstay-redis"} == 1 unless on (namespace, mainstay_io_cluster, instance) mainstay_healthy{job="mainstay-redis"}, "member", "$1", "pod", "(.+)")) or max by (namespace, mainstay_io_cluster, member) (mainstay_member_lag_bytes{job="mainstay-redis"} > 268435456 and on (namespace, mainstay_io_cluster, instance) mainstay_lease_held{job="mainstay-redis"} == 1
-        or mainstay_replay_backlog_bytes{job="mainstay-redis"} > 268435456)
+        or mainstay_replay_backlog_bytes{job="mainstay-redis"} > 268435456
+        or (mainstay_source_lag_bytes{job="mainstay-redis"} > 268435456 and on (namespace, mainstay_io_cluster, instance) mainstay_role{job="mainstay-redis", role="standby_leader"} == 1)
+          + on (namespace, mainstay_io_cluster, instance) group_left (member) 0 * mainstay_healthy{job="mainstay-redis"})
     for: 15m
     labels:
       severity: warning
@@ -127,8 +132,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayArchiveBehind
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} does not get its writes to the storage'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_seconds{job="mainstay-redis"}[2m])) > 300
-      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_failing{job="mainstay-redis"}[2m])) == 1
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_seconds{job="mainstay-redis"}[2m])) > 300
+      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_failing{job="mainstay-redis"}[2m])) == 1)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-redis"} == 1
     for: 1m
     labels:
       severity: critical
@@ -141,7 +147,9 @@ groups:
         Run `mainstay status`.
       runbook: Mainstay's manual, page Runbooks, section MainstayArchiveNearCap
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} risks a gap in its archive'
-    expr: 100 * max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_bytes{job="mainstay-redis"}[2m])) / 1073741824 > 50
+    expr: |-
+      (100 * max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_lag_bytes{job="mainstay-redis"}[2m])) / 1073741824 > 50)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-redis"} == 1
     for: 1m
     labels:
       severity: critical
@@ -154,9 +162,10 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayArchiveGap
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} has a time in its past that can never be restored'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap{job="mainstay-redis"}[2m])) == 1
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap{job="mainstay-redis"}[2m])) == 1
       unless time() - max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_oldest_restorable_timestamp_seconds{job="mainstay-redis"}[2m])) > 86400
-      unless max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap_by_restore{job="mainstay-redis"}[2m])) == 1
+      unless max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_archive_gap_by_restore{job="mainstay-redis"}[2m])) == 1)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-redis"} == 1
     labels:
       severity: warning
       topic: gap
@@ -169,8 +178,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayBackupMissing
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} gets no new snapshots'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_backup_overdue{job="mainstay-redis"}[2m])) == 1
-      or min_over_time(max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-redis"})[1h:]) == 1 and max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-redis"} offset 1h)
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_backup_overdue{job="mainstay-redis"}[2m])) == 1
+      or min_over_time(max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-redis"})[1h:]) == 1 and max by (namespace, mainstay_io_cluster) (mainstay_backup_failing{job="mainstay-redis"} offset 1h))
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-redis"} == 1
     labels:
       severity: warning
       topic: backup
@@ -183,8 +193,9 @@ groups:
       runbook: Mainstay's manual, page Runbooks, section MainstayRestoreNotProven
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} failed its last restore drill, or the next one is overdue'
     expr: |-
-      max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_failing{job="mainstay-redis"}[2m])) == 1
-      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_overdue{job="mainstay-redis"}[2m])) == 1
+      (max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_failing{job="mainstay-redis"}[2m])) == 1
+      or max by (namespace, mainstay_io_cluster) (last_over_time(mainstay_restore_drill_overdue{job="mainstay-redis"}[2m])) == 1)
+      unless on (namespace, mainstay_io_cluster) mainstay_source_following{job="mainstay-redis"} == 1
     labels:
       severity: critical
       topic: drill

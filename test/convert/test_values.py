@@ -114,6 +114,21 @@ class Standby(Case):
             self.holds(converted, {"source": {"address": "a:6432,[fd00::1]:6432", **expected}})
 
 
+class ExternalMaster(Case):
+    def test_spotahome(self):
+        converted = convert(manifest("spotahome", "{auth: {secretPath: login}, bootstrapNode: {host: old.example.org, allowSentinels: true}}"))
+        self.holds(converted, {"source": {"address": "old.example.org:6379", "tls": "disable"}, "redis/users/default/existingSecret": "login"})
+        self.assertIn("copies its source", converted.report)
+        self.assertNotIn("source", convert(manifest("spotahome", "{bootstrapNode: {host: 'a:hunter2@b'}}")).values)
+
+    def test_bitnami(self):
+        values = "{fullnameOverride: db, sentinel: {enabled: false}, replica: {replicaCount: 2, externalMaster: {enabled: %s, host: old, port: 7000}}, %s}"
+        converted = convert(values % ("true", "tls: {enabled: true, existingSecret: tls}"), "--bitnami", "redis")
+        self.holds(converted, {"source": {"address": "old:7000", "tls": "verify-ca", "caSecret": "db-source-ca"},
+                               "redis/users/default/existingSecret": "db", "redis/users/default/existingSecretKey": "redis-password"})
+        self.assertNotIn("source", convert(values % ("false", ""), "--bitnami", "redis").values)
+
+
 class CloudNativePg(Case):
     def test_defaults(self):
         self.holds(convert(manifest("cnpg", "{storage: {size: 1Gi}}")), {

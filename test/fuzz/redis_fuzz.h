@@ -9,8 +9,10 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "lib/engine/host_port.h"
 #include "lib/engine/redis/conf/drift.h"
+#include "lib/engine/redis/conf/site_users.h"
 #include "lib/engine/redis/conf/users.h"
 #include "lib/engine/redis/data/data_state.h"
 #include "lib/engine/redis/data/position_marks.h"
@@ -113,6 +115,16 @@ inline void FuzzSettings(const std::string& text) {
   }
 }
 
+// The rules of a user at an outside source.
+inline void FuzzSiteUsers(const std::string& text) {
+  const Logins logins = ReadLogins({{"app", text}});
+  if (!CompareLogins(logins, logins).other_password.empty())
+    FuzzFailed("redis", "a password differs from itself", text);
+  const std::optional<Shown> shown = ReadShown({{kShownUser, text}});
+  if (shown.has_value() && ReadShown({{kShownUser, absl::StrJoin(ShownRules(*shown), " ")}}) != shown)
+    FuzzFailed("redis", "a token changes", text);
+}
+
 inline void FuzzHeld(const std::string& text) {
   const auto data = DecodeDataState(text);
   if (!data.ok()) return;
@@ -171,6 +183,8 @@ inline void FuzzRedis(const uint8_t* data, size_t size) {
       return FuzzRings(text);
     case 'c':
       return FuzzSettings(text);
+    case 'o':
+      return FuzzSiteUsers(text);
     case 'h':
       return FuzzHeld(text);
     case 'u':

@@ -3,7 +3,7 @@
 if(MAINSTAY_SANITIZE)
   return()
 endif()
-foreach(name render backups dashboards alerts names redis rabbitmq coordinator server versions volumes released packaged)
+foreach(name render backups dashboards alerts names redis source_redis rabbitmq coordinator server versions volumes released packaged)
   mainstay_script_test(NAME helm_${name} COMMAND test_${name}.py -v LABELS helm TIMEOUT 280)
 endforeach()
 mainstay_script_test(NAME helm_platform COMMAND test_platform.py -v LABELS platform TIMEOUT 280)

@@ -103,10 +103,10 @@ WITH_SOURCE = [
     ({**FOLLOWER, LAG: "268435456 268435457x16 0"}, {15: None, 16: "MemberUnhealthy", 18: None}),
     # What a demoted primary left of its backups, until it is promoted again.
     ({**FOLLOWER, **{f"mainstay_{flag}": "1x99" for flag in FLAGS}}, {2: None, 95: None}),
-    ({**FOLLOWER, FOLLOWING: "1x4 0x4", WRITABLE: "0x4 1x4", ARCHIVE: "900x9", CAP: "1000x9"}, {4: None, 6: "ArchiveNearCap"}),
 ]
 CASES = {
     "postgresql": ALL + WITH_PRIMARY + WITH_SOURCE + BACKUPS + [
+        ({**FOLLOWER, FOLLOWING: "1x4 0x4", WRITABLE: "0x4 1x4", ARCHIVE: "900x9", CAP: "1000x9"}, {4: None, 6: "ArchiveNearCap"}),
         ({ARCHIVE: "500 500 501 501 16", CAP: "1000x4"}, {1: None, 2: None, 3: "ArchiveNearCap", 4: None}),
         ({ARCHIVE: "900x4", CAP: "-1x4"}, {4: None}),
         ({ARCHIVE: "16x4", 'mainstay_slot_retained_bytes,slot_name="debezium"': "900x4", CAP: "1000x4"}, {4: None}),
@@ -114,7 +114,7 @@ CASES = {
         ({"mainstay_dump_failing": "0 1x64 0"}, {55: None, 65: "DumpMissing", 66: None}),
         ({'pg_stat_database_numbackends,datname="a"': "50x9", 'pg_stat_database_numbackends,datname="b"': "40 41x6 1", "pg_settings_max_connections": "103x9",
           "pg_settings_superuser_reserved_connections": "3x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None})],
-    "redis": ALL + WITH_PRIMARY + BACKUPS + [
+    "redis": ALL + WITH_PRIMARY + WITH_SOURCE + BACKUPS + [
         ({"mainstay_archive_lag_bytes": "536870912x1 536870913x1 0"}, {1: None, 2: None, 3: "ArchiveNearCap", 4: None}),
         ({"redis_connected_clients": "90 91x6 1", "redis_max_clients": "100x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None}),
         (memory("noeviction", "95 96x6 1"), {5: None, 6: "MemoryFull", 8: None}),

@@ -30,6 +30,10 @@ mainstay_cluster_test(source 280 servers)
 mainstay_cluster_test(source_plain 900 long)
 mainstay_cluster_test(source_sites 900 long)
 mainstay_cluster_test(source_patroni 600 long)
+# The same for Redis.
+mainstay_cluster_test(source_redis 280 servers)
+mainstay_cluster_test(source_redis_plain 900 long)
+mainstay_cluster_test(source_redis_sites 900 long)
 # Parts beside a real Redis, without an agent: metrics and Debian's redis_exporter; the Sentinel port and real clients.
 mainstay_cluster_test(redis_metrics 240 servers)
 mainstay_cluster_test(sentinel 290 servers)

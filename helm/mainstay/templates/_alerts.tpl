@@ -88,7 +88,7 @@ alerts.labels.release and mainstay.podMonitor.labels.release to that release's n
 {{- $series = printf "mainstay:watched{rules=%q}" $watched.labels.rules -}}
 {{- $command = "mainstay" -}}
 {{- end -}}
-{{- $hasSource := eq .engine "postgresql" -}}
+{{- $hasSource := ne .engine "rabbitmq" -}}
 {{- $leader := `on (CLUSTER, instance) mainstay_role{SELECT, role="standby_leader"} == 1` -}}
 {{- $following := printf "\nunless on (CLUSTER) (mainstay_source_following{SELECT} == 1 and %s\n  and on (CLUSTER, instance) mainstay_lease_held{SELECT} == 1 and on (CLUSTER, instance) mainstay_up{SELECT} == 1\n  unless on (CLUSTER, instance) mainstay_problem{SELECT, topic=\"writes\"})" $leader -}}
 {{- $behindSource := printf "\n  or (mainstay_source_lag_bytes{SELECT} > THRESHOLD and %s)\n    + on (CLUSTER, instance) group_left (member) 0 * mainstay_healthy{SELECT}" $leader -}}

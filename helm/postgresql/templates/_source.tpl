@@ -12,24 +12,7 @@ The outside server that the cluster may follow. The values only name it: the age
 {{- end -}}
 {{- $s = dict -}}
 {{- else -}}
-{{- $ports := list -}}
-{{- range $address := splitList "," $s.address -}}
-{{- $port := regexFind ":[0-9]+$" (trim $address) | trimPrefix ":" | default "5432" | atoi -}}
-{{- /* A URL may hold a password, so the value is not repeated. */ -}}
-{{- if not (and (regexMatch "^([A-Za-z0-9_][A-Za-z0-9_.-]*|\\[[0-9A-Fa-f:.]+\\])(:[0-9]{1,5})?$" (trim $address)) (gt $port 0) (lt $port 65536)) -}}
-{{- fail "source.address is not host:port, or several with commas: write it as old-db.shop.svc:5432 or [fd00::1]:5432, without a user or a password" -}}
-{{- end -}}
-{{- $ports = append $ports $port -}}
-{{- end -}}
-{{- $_ := set $s "ports" $ports -}}
-{{- with (.Values.restore | default dict).cluster -}}
-{{- fail (printf "restore.cluster (%s) cannot be used with source.address, which a new cluster copies: remove one of them. A cluster that exists no longer needs restore" .) -}}
-{{- end -}}
-{{- if and (eq $s.tls "disable") $s.caSecret -}}
-{{- fail (printf "source.caSecret (%s) has no use with source.tls=disable: remove one of them" $s.caSecret) -}}
-{{- else if not (or (eq $s.tls "disable") $s.caSecret) -}}
-{{- fail "source.address needs source.caSecret: a Secret whose key ca.crt has the authority of the source's certificate. If the network is trusted, set source.tls=disable instead" -}}
-{{- end -}}
+{{- $_ := set $s "ports" (include "mainstay.source.ports" (dict "root" . "source" $s "port" 5432) | fromJsonArray) -}}
 {{- include "postgresql.source.refuseNewPasswords" . -}}
 {{- end -}}
 {{- toJson $s -}}
@@ -58,28 +41,12 @@ The outside server that the cluster may follow. The values only name it: the age
 {{- toJson $out -}}
 {{- end -}}
 
-{{/* The settings of the Service <cluster>-source; {} if there is none. `--reuse-values` from an older chart leaves the defaults out. JSON. */}}
 {{- define "postgresql.source.service" -}}
-{{- $s := merge (deepCopy (.Values.service.source | default dict)) (dict "type" "ClusterIP" "port" 5432) -}}
-{{- toJson (ternary dict (set (deepCopy $s) "enabled" true) (not (or $s.enabled (.Values.source | default dict).address))) -}}
+{{- include "mainstay.source.service" (dict "root" . "port" 5432 "used" (.Values.source | default dict).address) -}}
 {{- end -}}
 
-{{/*
-The keys ingress and egress for mainstay.networkPolicy. A policy knows no host names, and sees the port behind a Service of the same Kubernetes, which is
-usually 5432. JSON.
-*/}}
 {{- define "postgresql.source.network" -}}
-{{- $peers := .Values.networkPolicy.source | default list -}}
-{{- $out := dict -}}
-{{- if and $peers (include "postgresql.source.service" . | fromJson) -}}
-{{- $_ := set $out "ingress" (list (dict "from" $peers "ports" (include "mainstay.policy.ports" (list 5432) | fromJsonArray))) -}}
-{{- end -}}
-{{- with include "postgresql.source" . | fromJson -}}
-{{- $rule := dict "ports" (include "mainstay.policy.ports" (append .ports 5432) | fromJsonArray | uniq) -}}
-{{- with $peers }}{{- $_ := set $rule "to" . -}}{{- end -}}
-{{- $_ := set $out "egress" (list $rule) -}}
-{{- end -}}
-{{- toJson $out -}}
+{{- include "mainstay.source.network" (dict "root" . "service" (include "postgresql.source.service" . | fromJson) "served" (list 5432) "ports" (include "postgresql.source" . | fromJson).ports) -}}
 {{- end -}}
 
 {{/* For NOTES.txt. */}}

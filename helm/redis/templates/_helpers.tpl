@@ -123,7 +123,7 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{- fail "sentinel.existingSecret has no effect on its own: set sentinel.enabled as well" -}}
 {{- end -}}
 {{- end -}}
-{{- toJson (set (include "redis.backupConfig" . | fromJson) "redis" $out) -}}
+{{- toJson (merge (set (include "redis.backupConfig" . | fromJson) "redis" $out) (include "redis.source.config" . | fromJson)) -}}
 {{- end -}}
 
 {{- define "redis.restartConfig" -}}

@@ -13,6 +13,7 @@ done > /run/redis/options
 {{- $withPassword := include "redis.withPassword" (include "redis.users" . | fromJson) | fromJson -}}
 {{- $modules := ne (toString .Values.redis.modules) "false" -}}
 {{- $sentinelPassword := and .Values.sentinel.enabled .Values.sentinel.existingSecret -}}
+{{- $source := include "redis.source.files" . | fromJsonArray -}}
 {{- $storage := include "mainstay.backup.access" (dict "root" .) | fromYaml -}}
 initContainers:
   {{- with include "mainstay.shim.initContainer" . }}
@@ -57,6 +58,9 @@ initContainers:
   {{- end }}
   {{- if $sentinelPassword }}
   {{- $mounts = append $mounts (dict "name" "sentinel" "mountPath" "/etc/mainstay/sentinel" "readOnly" true) }}
+  {{- end }}
+  {{- if $source }}
+  {{- $mounts = append $mounts (dict "name" "source" "mountPath" "/etc/mainstay/source" "readOnly" true) }}
   {{- end }}
   {{- $mounts = concat $mounts $storage.mounts }}
   {{- $env := list (dict "name" "MAINSTAY_REDIS_DATA_DIR" "value" (include "redis.dataDir" .)) }}
@@ -120,6 +124,10 @@ volumes:
   {{- with .Values.redis.tls.existingSecret }}
   - name: redis-tls
     secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+  {{- end }}
+  {{- with $source }}
+  - name: source
+    projected: {defaultMode: 0440, sources: {{ toJson . }}}
   {{- end }}
   {{- with $storage.volumes }}
   {{- toYaml . | nindent 2 }}

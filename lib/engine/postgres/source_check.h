@@ -4,27 +4,13 @@
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_SOURCE_CHECK_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_SOURCE_CHECK_H_
 
-#include <cstdint>
 #include <string>
-#include <vector>
 
 #include "lib/engine/postgres/connection.h"
 #include "lib/engine/postgres/instance.h"
+#include "lib/engine/source_finding.h"
 
 namespace mainstay::engine::postgres {
-
-struct SourceFinding {
-  enum class Kind : uint8_t { kProblem, kWarning, kNotChecked };
-  Kind kind = Kind::kProblem;
-  std::string what;
-  std::string remedy;
-};
-
-struct SourceCheckResult {
-  std::string server;  // "PostgreSQL 15.20 at old-db:5432"; "": none let us in
-  std::vector<SourceFinding> all;
-  absl::Status interrupted;  // why something was not checked that another attempt may check
-};
 
 struct SourceCheckInput {
   const Options& options;

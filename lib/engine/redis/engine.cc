@@ -90,6 +90,7 @@ election::DbReport RedisEngine::Probe(MonoTime deadline) {
   } else {
     prober_.ProbeRunning(*state, deadline, &report);
   }
+  source_.Report(&report);
   return report;
 }
 

@@ -57,6 +57,12 @@ class RedisEngine : public Engine {
   absl::Status Restart(MonoTime deadline) override;
   absl::Status Reinit(MonoTime deadline) override;
   absl::Status FindRestored(const std::string& prepared_by, MonoTime deadline) override;
+  absl::StatusOr<std::string> CloneSource(const election::EngineRequest& op, MonoTime deadline) override;
+  absl::StatusOr<LogEnd> LeadStandbys(const election::EngineRequest& op, MonoTime deadline) override;
+  absl::Status FollowSource(const election::EngineRequest& op, election::SourceFindings* findings,
+                            MonoTime deadline) override;
+  absl::Status AskSource(const election::EngineRequest& op, election::SourceFindings* findings,
+                         MonoTime deadline) override;
   void Members(const std::vector<election::Member>& members) override { board_.SetMembers(members); }
   void Cancel() override;
 
@@ -74,8 +80,13 @@ class RedisEngine : public Engine {
 
   // promote.cc
   absl::StatusOr<Info> OpenForWrites(election::Epoch epoch, bool failing_over, MonoTime deadline);
-  absl::Status AdmitReplicas(election::Epoch epoch, MonoTime deadline);
+  absl::Status ClearForBootstrap(MonoTime deadline);
+  absl::Status AdmitReplicas(const election::EngineRequest& op, MonoTime deadline);
   absl::StatusOr<LogEnd> Opened(election::Epoch epoch, const Info& info);
+
+  // source.cc
+  absl::StatusOr<Info> CheckLeader(MonoTime deadline);
+  absl::StatusOr<LogEnd> HandOverStandbys(MonoTime deadline);
 
   // restore.cc
   absl::Status LoadData(MonoTime deadline);
@@ -115,8 +126,9 @@ class RedisEngine : public Engine {
   Upkeep upkeep_{instance_, dir_, users_, link_, settings_};
   LossCounter losses_{instance_, peers_, data_};
   Clients clients_{instance_, server_};
-  Prober prober_{instance_, server_,   dir_,    position_, session_, peers_,
-                 link_,     settings_, upkeep_, losses_,   clients_};
+  SourceLink source_{instance_, server_, position_, users_, peers_, link_, data_};
+  Prober prober_{instance_, server_, dir_,    position_, session_, peers_, link_,
+                 settings_, upkeep_, losses_, clients_,  users_,   source_};
 };
 
 }  // namespace mainstay::engine::redis

@@ -122,6 +122,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
     MAINSTAY_RETURN_IF_ERROR(CloseToClients(deadline));
     MAINSTAY_ASSIGN_OR_RETURN(info, server_.FetchInfo(deadline));  // include the writes up to the fence
   }
+  MAINSTAY_RETURN_IF_ERROR(source_.Release(deadline));
   losses_.NoteLastTerm();
   const bool had_data = !AssessData(data_, info).empty && !data_.unopened;
   if (had_data && data_.cluster_id != cluster_id)

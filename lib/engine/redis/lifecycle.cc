@@ -108,6 +108,7 @@ absl::Status RedisEngine::CloseToClients(MonoTime deadline) {
       server_.Ask({"CONFIG", "SET", "replica-serve-stale-data", "no"}, deadline).status());
   MAINSTAY_RETURN_IF_ERROR(server_.Ask({"CLIENT", "UNPAUSE"}, deadline).status());
   MAINSTAY_RETURN_IF_ERROR(users_.KeepReplicationUser(0, deadline));
+  MAINSTAY_RETURN_IF_ERROR(source_.Release(deadline));
   MAINSTAY_RETURN_IF_ERROR(clients_.CutAll(deadline));
   // If the shim does not answer, its deadline stays; at worst it kills a server that no longer writes.
   if (const absl::Status disarmed = server_.Disarm(data_.epoch, deadline); !disarmed.ok())
@@ -175,8 +176,8 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   const bool primary = info.ok() && info->replication.has_value() &&
                        info->replication->role == Role::kPrimary &&
                        !info->persistence.value_or(PersistenceFacts{}).loading;
-  if (primary) {
-    absl::StatusOr<LogEnd> end = HandOver(soon);
+  if (primary || (info.ok() && users_.LeadsStandbys())) {
+    absl::StatusOr<LogEnd> end = primary ? HandOver(soon) : HandOverStandbys(soon);
     if (end.ok() || absl::IsCancelled(end.status())) return end;
     Log(LogLevel::kWarn, "redis", "no clean handover: ending the process", {{"error", end.status()}});
   }
@@ -220,6 +221,9 @@ absl::Status RedisEngine::Restart(MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   MAINSTAY_RETURN_IF_ERROR(session_.CheckAnswers(deadline));
+  if (users_.LeadsStandbys())
+    return absl::FailedPreconditionError(
+        "this member is the standby leader: switch over first, then restart it");
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
   if (info.replication.has_value() && info.replication->role == Role::kPrimary)
     return absl::FailedPreconditionError(absl::StrCat(
@@ -246,6 +250,9 @@ absl::Status RedisEngine::Reinit(MonoTime deadline) {
     MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "replication"));
     if (info.replication.has_value() && info.replication->role == Role::kPrimary)
       return absl::FailedPreconditionError("this member is the primary: switch over first, then reinit it");
+    if (users_.LeadsStandbys())
+      return absl::FailedPreconditionError(
+          "this member is the standby leader: switch over first, then reinit it");
   }
   if (data_.prior) {  // no new cluster may be bootstrapped from these data
     if (state.running()) MAINSTAY_RETURN_IF_ERROR(server_.Stop(deadline));

@@ -43,7 +43,7 @@ void ServerSettings::NoteMaxmemory(const MemoryBudget& budget, const Info& info,
   DataState next = data_;
   if (budget.limit == 0) {
     next.maxmemory = 0;
-  } else if (r.role == Role::kPrimary || budget.maxmemory == 0) {
+  } else if (r.role == Role::kPrimary || data_.LedStandbys() || budget.maxmemory == 0) {
     next.maxmemory = info.memory->max;
   } else if (maxmemory_asked_ && LeavesRoom(budget, *info.memory)) {
     next_maxmemory_ask_ = MonoTime();  // as soon as the room is gone

@@ -1,11 +1,13 @@
 #include "lib/engine/redis/passwords.h"
 
+#include <openssl/sha.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/mounted_file.h"
@@ -47,6 +49,18 @@ absl::StatusOr<std::string> EnsurePassword(const std::string& path) {
   if (rc != 0 && error != EEXIST) return ErrnoStatus(error, "creating the password file", path);
   MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(path)));
   return LoadPassword(path);
+}
+
+std::string PasswordHash(const std::string& password) {
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(),
+         reinterpret_cast<unsigned char*>(digest.data()));
+  return absl::BytesToHexString(digest);
+}
+
+absl::StatusOr<std::string> DerivePassword(const std::string& path, const char* purpose) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(path));
+  return PasswordHash(absl::StrCat(purpose, " ", password));
 }
 
 }  // namespace mainstay::engine::redis

@@ -82,6 +82,8 @@ void PeerServers::DialReplicas(const ReplicationFacts& facts, MonoTime deadline)
   for (const ReplicaFacts& replica : facts.replicas) {
     // Do not wait for a replica that has stopped acknowledging.
     if (!replica.online() || replica.lag > 2 || replica.port <= 0 || replica.port > 65535) continue;
+    // A former source is no successor, and must not get the replication password.
+    if (options_.source.configured() && board_.NameOf(replica.ip, replica.port).empty()) continue;
     auto session = std::make_unique<Connection>(&canceller_);
     const MonoTime until = std::min(deadline, BootClock().Now() + milliseconds(300));
     const Endpoint at{"", replica.ip, static_cast<uint16_t>(replica.port), kPeerUser, *password};

@@ -27,7 +27,7 @@ struct Target {  // the primary to follow
 class PeerServers {
  public:
   PeerServers(const Instance& instance, Server& server)
-      : options_(instance.options), canceller_(instance.canceller), server_(server) {}
+      : options_(instance.options), canceller_(instance.canceller), board_(instance.board), server_(server) {}
 
   absl::StatusOr<Info> AskMember(const HostPort& address, MonoTime deadline);
   absl::Status AwaitPrimary(const Target& target, MonoTime deadline);
@@ -45,6 +45,7 @@ class PeerServers {
  private:
   const Options& options_;
   const Canceller& canceller_;
+  const StatusBoard& board_;
   Server& server_;
 
   std::map<std::string, std::unique_ptr<Connection>> replicas_;  // for a handover, by "host:port"

@@ -38,15 +38,7 @@ void Prober::ProbeStopped(const shim::State& state, DbReport* report) {
   losses_.OnClosed();
 }
 
-void Prober::ReadPrimary(const Info& info, const Reply& written, DbReport* report, Details* details) {
-  report->writable = true;
-  report->verdict = election::Verdict::kOk;
-  if (written.is_error()) {
-    report->verdict = election::Verdict::kSaturated;
-    static LogLimiter limiter(seconds(30));
-    if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
-      Log(LogLevel::kWarn, "redis", "the primary refuses writes", {{"answer", written.text}});
-  }
+void Prober::ReadStandbys(const Info& info, DbReport* report, Details* details) {
   for (const ReplicaFacts& r : info.replication->replicas) {
     Details::Replica seen;
     seen.name = board_.NameOf(r.ip, r.port);
@@ -57,6 +49,18 @@ void Prober::ReadPrimary(const Info& info, const Reply& written, DbReport* repor
     if (seen.name.empty()) seen.name = absl::StrCat(r.ip, ":", r.port);
     details->replicas.push_back(std::move(seen));
   }
+}
+
+void Prober::ReadPrimary(const Info& info, const Reply& written, DbReport* report, Details* details) {
+  report->writable = true;
+  report->verdict = election::Verdict::kOk;
+  if (written.is_error()) {
+    report->verdict = election::Verdict::kSaturated;
+    static LogLimiter limiter(seconds(30));
+    if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
+      Log(LogLevel::kWarn, "redis", "the primary refuses writes", {{"answer", written.text}});
+  }
+  ReadStandbys(info, report, details);
   // The agent that promoted this server may have died before it saved the new replication id.
   const bool ours = dir_.IsKnownProcess(info) && data_.following == 0;
   if (!ours) return;
@@ -91,7 +95,8 @@ void Prober::KeepMarks(const Info& info, MonoTime deadline) {
   const int64_t changes = facts.changes_since_save;
   const bool ours = dir_.IsKnownProcess(info) && data_.following == 0;
   if (!ours || !facts.aof || changes == 0 || changes == changes_at_mark_) return;
-  const auto reply = server_.probe().Call(MarkPosition(data_.epoch), deadline);
+  const auto reply = server_.probe().Call(
+      MarkPosition(data_.epoch, options_.source.configured() ? data_.cluster_id : ""), deadline);
   constexpr int kOwnChanges = 2;  // SET and DEL
   if (reply.ok()) changes_at_mark_ = changes + kOwnChanges;
 }
@@ -126,6 +131,10 @@ Details Prober::ReadRole(const Info& info, const std::vector<Reply>& replies, Mo
     clients_.OnPrimary();
   } else {
     ReadReplica(info, replies[1], report);
+    if (users_.LeadsStandbys()) {
+      ReadStandbys(info, report, &details);
+      source_.ReadLeader(info, report, deadline);
+    }
     losses_.OnClosed();
     clients_.SendAway(info, written, deadline);
   }
@@ -176,8 +185,9 @@ void Prober::ProbeRunning(const shim::State& state, MonoTime deadline, DbReport*
     report->data_nonce.clear();
   }
   // Disarm a fence left over from a past term of this server. One that somebody else demoted is still in its
-  // term, and an aborted FAILOVER opens it again.
-  if (!report->writable && !link_.IsDiverted(*info->replication) && state.armed.has_value() &&
+  // term, and an aborted FAILOVER opens it again. So is a standby leader's.
+  const bool leads = users_.part().has_value() ? users_.LeadsStandbys() : data_.LedStandbys();
+  if (!report->writable && !leads && !link_.IsDiverted(*info->replication) && state.armed.has_value() &&
       state.armed->epoch <= data_.epoch)
     static_cast<void>(shim_.Disarm(state.armed->epoch, deadline));
   session_.Remember(*report);

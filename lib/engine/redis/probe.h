@@ -26,6 +26,7 @@
 #include "lib/engine/redis/saved_position.h"
 #include "lib/engine/redis/server.h"
 #include "lib/engine/redis/settings.h"
+#include "lib/engine/redis/source_link.h"
 #include "lib/engine/redis/upkeep.h"
 
 namespace mainstay::engine::redis {
@@ -34,7 +35,7 @@ class Prober {
  public:
   Prober(const Instance& instance, Server& server, DataDir& dir, SavedPosition& position,
          ProbeSession& session, PeerServers& peers, ReplicationLink& link, ServerSettings& settings,
-         Upkeep& upkeep, LossCounter& losses, Clients& clients)
+         Upkeep& upkeep, LossCounter& losses, Clients& clients, const ServerUsers& users, SourceLink& source)
       : options_(instance.options),
         shim_(instance.shim),
         guard_(instance.guard),
@@ -48,7 +49,9 @@ class Prober {
         settings_(settings),
         upkeep_(upkeep),
         losses_(losses),
-        clients_(clients) {}
+        clients_(clients),
+        users_(users),
+        source_(source) {}
 
   // Both complete a report that DataDir::Identify has begun.
   void ProbeStopped(const shim::State& state, election::DbReport* report);
@@ -62,6 +65,7 @@ class Prober {
   Details ReadRole(const Info& info, const std::vector<Reply>& replies, MonoTime deadline,
                    election::DbReport* report);
   void ReadPrimary(const Info& info, const Reply& written, election::DbReport* report, Details* details);
+  void ReadStandbys(const Info& info, election::DbReport* report, Details* details);
   void ReadReplica(const Info& info, const Reply& user, election::DbReport* report);
   void KeepMarks(const Info& info, MonoTime deadline);
   void FindSuccessor(const election::DbReport& report, MonoTime deadline);
@@ -82,6 +86,8 @@ class Prober {
   Upkeep& upkeep_;
   LossCounter& losses_;
   Clients& clients_;
+  const ServerUsers& users_;
+  SourceLink& source_;
   const DataState& data_ = dir_.state();
 
   Symptoms symptoms_;

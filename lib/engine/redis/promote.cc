@@ -16,8 +16,8 @@ using std::chrono::milliseconds;
 
 constexpr Duration kBusyAfter = milliseconds(400);
 
-absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
-  BeginOperation();
+// Fails if there are data here. Otherwise no server runs afterwards.
+absl::Status RedisEngine::ClearForBootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
   // A first resync that never completed left no cluster data here. After a reinit that was only requested,
   // the data to be discarded are still here.
@@ -42,6 +42,12 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   if (state.running()) MAINSTAY_RETURN_IF_ERROR(server_.Stop(deadline));
   // An empty dump.rdb would keep the server from starting.
   if (data_.cluster_id.empty() && rdb.state == FileState::kDamaged) dir_.RemoveData();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
+  BeginOperation();
+  MAINSTAY_RETURN_IF_ERROR(ClearForBootstrap(deadline));
   DataState data;
   data.cluster_id = RandomHex(8);
   data.nonce = RandomHex(8);
@@ -66,6 +72,7 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
     return absl::FailedPreconditionError("this server is a primary: it cannot be frozen, only stopped");
   MAINSTAY_RETURN_IF_ERROR(link_.Drain(deadline).status());
   MAINSTAY_RETURN_IF_ERROR(link_.Detach(deadline));
+  MAINSTAY_RETURN_IF_ERROR(source_.Release(deadline));
   // The promise is durable before the answer.
   MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.Ready(deadline));
@@ -77,10 +84,12 @@ absl::StatusOr<LogEnd> RedisEngine::Freeze(const election::PersistentState& memo
 
 // Lets the replicas in. A client may keep the open server busy at once. That must not fail the operation, which
 // could get the server killed; Upkeep makes the user when it answers again.
-absl::Status RedisEngine::AdmitReplicas(election::Epoch epoch, MonoTime deadline) {
+absl::Status RedisEngine::AdmitReplicas(const election::EngineRequest& op, MonoTime deadline) {
   upkeep_.RunSoon();
-  const absl::Status made =
-      users_.KeepReplicationUser(epoch, std::min(deadline, BootClock().Now() + kBusyAfter));
+  source_.Silence();
+  deadline = std::min(deadline, BootClock().Now() + kBusyAfter);
+  absl::Status made = users_.SetPart({.holds = true, .site = op.site, .admits_return = true}, deadline);
+  if (made.ok()) made = users_.KeepReplicationUser(op.epoch, deadline);
   return absl::IsDeadlineExceeded(made) ? absl::OkStatus() : made;
 }
 
@@ -114,7 +123,7 @@ absl::StatusOr<Info> RedisEngine::OpenForWrites(election::Epoch epoch, bool fail
       return Command{"CONFIG", "SET", "min-replicas-to-write", absl::StrCat(n)};
     };
     commands.insert(commands.begin(), least(0));
-    commands.push_back(MarkPosition(epoch));
+    commands.push_back(MarkPosition(epoch, options_.source.configured() ? data_.cluster_id : ""));
     commands.push_back(least(settings.min_replicas));
   }
   commands.push_back({"INFO"});
@@ -142,7 +151,7 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   if (info.replication->role == Role::kPrimary) {
     // Already promoted (a reply was lost): do only the remaining steps.
     MAINSTAY_RETURN_IF_ERROR(settings_.KeepMinReplicas(deadline));
-    MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
+    MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op, deadline));
     return Opened(op.epoch, info);
   }
   const DataAssessment assessment = AssessData(data_, info);
@@ -169,7 +178,7 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
                             OpenForWrites(op.epoch, info.replication->failing_over(), deadline));
   // Create the user only now: a replica that is refused because this is no primary yet retries only after a
   // second.
-  MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
+  MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op, deadline));
   return Opened(op.epoch, open);
 }
 
@@ -215,8 +224,11 @@ absl::StatusOr<LogEnd> RedisEngine::SetSync(const election::EngineRequest& op, M
   MAINSTAY_RETURN_IF_ERROR(dir_.Save(next));
   users_.ForgetOwn();
   upkeep_.RunSoon();
-  if (!info.ok()) return LogEnd{session_.last().offset, 0, false};
-  MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op.epoch, deadline));
+  if (!info.ok()) {
+    users_.NotePart({.holds = true, .site = op.site, .admits_return = true});
+    return LogEnd{session_.last().offset, 0, false};
+  }
+  MAINSTAY_RETURN_IF_ERROR(AdmitReplicas(op, deadline));
   return LogEnd{ToPosition(info->replication->offset), 0, false};
 }
 

@@ -66,11 +66,15 @@ bool ReplicationLink::AttachedTo(const Target& target, const Info& info, MonoTim
 
 absl::Status ReplicationLink::SetLogin(election::Epoch epoch, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string password, LoadPassword(options_.replication_password_file));
+  return SetLogin(FormatReplicationUser({data_.cluster_id, epoch}), password, deadline);
+}
+
+absl::Status ReplicationLink::SetLogin(const std::string& user, const std::string& password,
+                                       MonoTime deadline) {
   // End the old link before changing masteruser, so that a link always belongs to the configured user.
   MAINSTAY_RETURN_IF_ERROR(Detach(deadline));
   MAINSTAY_RETURN_IF_ERROR(users_.KeepReplicationUser(0, deadline));
   // (Redis 6.2 takes one parameter at a time.)
-  const std::string user = FormatReplicationUser({data_.cluster_id, epoch});
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> set,
                             server_.Pipeline({{"CONFIG", "SET", "masteruser", user},
                                               {"CONFIG", "SET", "masterauth", password},

@@ -35,6 +35,7 @@ class ReplicationLink {
   absl::Status Detach(MonoTime deadline);
   // A new link, in this order. SetLogin ends the old one.
   absl::Status SetLogin(election::Epoch epoch, MonoTime deadline);
+  absl::Status SetLogin(const std::string& user, const std::string& password, MonoTime deadline);
   absl::Status ConnectTo(const HostPort& primary, MonoTime deadline);
   absl::Status AwaitSync(const Target& target, bool had_data, MonoTime deadline);
 

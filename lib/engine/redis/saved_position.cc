@@ -33,7 +33,11 @@ DiskContent SavedPosition::InspectFiles() {
     mark_ = FindMark(out.aof.appended);
     mark_looked_for_ = out.aof.changed_ns;
   }
-  DataPosition aof = ReachOfAof(data_, mark_, GrownSince(data_.aof, dir), GrownSince(data_.copy, dir));
+  std::optional<LocatedMark> mark = mark_;
+  // The other site's offsets are ours too, but not its epochs.
+  if (mark.has_value() && !mark->cluster_id.empty() && mark->cluster_id != data_.cluster_id)
+    mark->epoch = std::max<int64_t>(data_.aof_reach.term, 1);
+  DataPosition aof = ReachOfAof(data_, mark, GrownSince(data_.aof, dir), GrownSince(data_.copy, dir));
   if (HasAllOf(out.aof, rdb)) aof = std::max(aof, ReachOfRdb(data_, rdb));
   out.choice = ChooseFile(data_, out.aof, aof, rdb, WantsAof(settings));
   out.reach = out.choice.file == SavedFile::kRdb ? ReachOfRdb(data_, rdb) : aof;

@@ -9,6 +9,7 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/redis/conf/conf.h"
+#include "lib/engine/redis/conf/site_users.h"
 #include "lib/engine/redis/info/names.h"
 #include "lib/engine/redis/passwords.h"
 
@@ -194,13 +195,45 @@ absl::Status ServerUsers::KeepOwn(bool leads, bool reviewed, MonoTime deadline) 
     admits_backups_ = server_.admits_backups();
     if (admits_backups_) MAINSTAY_RETURN_IF_ERROR(Set(kBackupUser, BackupRules(password), deadline));
     if (leads) MAINSTAY_RETURN_IF_ERROR(KeepReplicationUser(data_.epoch, deadline));
+    if (options_.source.configured()) MAINSTAY_RETURN_IF_ERROR(SetSiteUsers(deadline));
     MAINSTAY_ASSIGN_OR_RETURN(const Reply reply, server_.Ask({"ACL", "LIST"}, deadline));
     listed = ReadAclReply(reply);
     if (!admits_backups_ && listed.erase(kBackupUser) > 0)
       MAINSTAY_RETURN_IF_ERROR(server_.Ask({"ACL", "DELUSER", kBackupUser}, deadline).status());
+    if (!options_.source.configured() && listed.count(kSiteUser) > 0) {  // left by an agent that had a source
+      const Command remove = {"ACL", "DELUSER", kSiteUser, kShownUser, kReturnPrefix + data_.cluster_id};
+      MAINSTAY_RETURN_IF_ERROR(server_.Ask(remove, deadline).status());
+      for (size_t i = 2; i < remove.size(); ++i) listed.erase(remove[i]);
+    }
     own_ = OwnUsers(listed);
   }
   if (reviewed && sent_.has_value()) drift_.Observe(listed, *sent_);
+  return absl::OkStatus();
+}
+
+absl::Status ServerUsers::SetPart(const SitePart& part, MonoTime deadline) {
+  if (std::exchange(part_, part) == part || !options_.source.configured()) return absl::OkStatus();
+  own_.reset();
+  return SetSiteUsers(deadline);
+}
+
+// The other site keeps its link when the right to replicate goes, so that it gets the end of the stream.
+absl::Status ServerUsers::SetSiteUsers(MonoTime deadline) {
+  if (!part_.has_value()) return absl::OkStatus();
+  const std::string& file = options_.replication_password_file;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string site, DerivePassword(file, kSiteUser));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string back, DerivePassword(file, kReturnPrefix));
+  const std::string returns = kReturnPrefix + data_.cluster_id;
+  const Shown shown{data_.cluster_id, guard_.Active().min_replicas, part_->site};
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const std::vector<Reply> replies,
+      server_.AskAll(
+          {SetUser(kSiteUser, SiteRules(PasswordHash(site), part_->holds)),
+           part_->holds ? SetUser(kShownUser, ShownRules(shown)) : Command{"ACL", "DELUSER", kShownUser},
+           part_->admits_return ? SetUser(returns, ReturnRules(PasswordHash(back)))
+                                : Command{"ACL", "DELUSER", returns}},
+          deadline));
+  for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
   return absl::OkStatus();
 }
 

@@ -17,6 +17,14 @@
 
 namespace mainstay::engine::redis {
 
+// A member's part towards the source, which decides the users that its server has for it.
+struct SitePart {
+  bool holds = false;  // it is the primary or the standby leader
+  election::Site site;
+  bool admits_return = false;
+  friend bool operator==(const SitePart&, const SitePart&) = default;
+};
+
 class ServerUsers {
  public:
   ServerUsers(const Instance& instance, Server& server, const DataState& data)
@@ -32,6 +40,7 @@ class ServerUsers {
   void OnStart() {
     own_.reset();
     drift_.Reset();
+    part_.emplace();
   }
   absl::Status Apply(MonoTime deadline);  // the clients' users
 
@@ -42,6 +51,15 @@ class ServerUsers {
   void RestoreAgentUser(MonoTime deadline);
   absl::Status KeepReplicationUser(election::Epoch epoch, MonoTime deadline);  // 0: delete all of them
   absl::Status UpdateSyncRule(MonoTime deadline);
+
+  // If the server cannot be told now, and after NotePart, the next KeepOwn tells it.
+  absl::Status SetPart(const SitePart& part, MonoTime deadline);
+  void NotePart(const SitePart& part) {
+    part_ = part;
+    own_.reset();
+  }
+  const std::optional<SitePart>& part() const { return part_; }  // nullopt: as an earlier agent left it
+  bool LeadsStandbys() const { return part_.has_value() && part_->holds && part_->site.following; }
 
  private:
   struct Configured {
@@ -58,6 +76,7 @@ class ServerUsers {
   absl::Status WriteUsers(AclUsers users);
   absl::Status Set(const std::string& name, const AclRules& rules, MonoTime deadline);
   absl::StatusOr<std::string> SyncRule(MonoTime deadline);
+  absl::Status SetSiteUsers(MonoTime deadline);
 
   const Options& options_;
   const Canceller& canceller_;
@@ -68,6 +87,7 @@ class ServerUsers {
 
   std::optional<AclUsers> sent_;    // the clients' users, as last sent to the server
   std::optional<NamedValues> own_;  // Mainstay's, as the server listed them when they were set
+  std::optional<SitePart> part_;
   UserDrift drift_;
   MonoTime next_restore_;
   bool admits_backups_ = false;  // when `own_` was set

@@ -52,6 +52,11 @@ void StatusBoard::SetServerProblems(std::vector<std::string> problems) {
   details_.problems = std::move(problems);
 }
 
+void StatusBoard::SetSourceAddress(std::string address) {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  source_address_ = std::move(address);
+}
+
 void StatusBoard::SetPendingRestart(std::vector<std::string> names) {
   const std::lock_guard<std::mutex> guard(mutex_);
   pending_restart_ = std::move(names);
@@ -102,6 +107,7 @@ Details StatusBoard::Read() const {
   out.problems.insert(out.problems.end(), old_folders_.begin(), old_folders_.end());
   losses_.Fill(&out);
   out.activity = activity_;
+  out.source_address = source_address_;
   out.pending_restart = pending_restart_;
   return out;
 }

@@ -27,6 +27,7 @@ class StatusBoard {
   void SetActivity(std::string activity);             // "": idle
   void SetDetails(Details details, int64_t started);  // `started`: the server's start, in Unix milliseconds
   void SetServerProblems(std::vector<std::string> problems);  // in place of those of the last SetDetails
+  void SetSourceAddress(std::string address);
   void SetPendingRestart(std::vector<std::string> names);
   void SetUserProblems(std::vector<std::string> refused, std::string unreachable, std::string exposed);
   void SetPriorData(std::string warning);  // "": there are no pre-existing data
@@ -45,7 +46,7 @@ class StatusBoard {
   mutable std::mutex mutex_;  // guards what follows
   std::vector<election::Member> members_;
   Details details_;
-  std::string activity_, prior_data_;
+  std::string activity_, prior_data_, source_address_;
   std::string unreachable_;  // why members on other machines could not join
   std::string exposed_;      // WhyExposed()
   std::vector<std::string> user_problems_, old_folders_, pending_restart_;

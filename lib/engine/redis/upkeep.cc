@@ -66,7 +66,7 @@ void Upkeep::Run(const Info& info, const shim::State& state, MonoTime deadline) 
   // A server that somebody else promoted must not get replicas.
   const bool leads = info.replication->role == Role::kPrimary && dir_.IsKnownProcess(info) &&
                      data_.following == 0 && state.armed.has_value();
-  absl::Status status = users_.KeepOwn(leads, reviewed_, deadline);
+  absl::Status status = users_.KeepOwn(leads || users_.LeadsStandbys(), reviewed_, deadline);
   status.Update(settings_.Compare(OwnParameters(leads), deadline));
   if (absl::IsCancelled(status)) return;
   if (IsDenied(status)) users_.RestoreAgentUser(deadline);

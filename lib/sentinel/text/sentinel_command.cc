@@ -136,11 +136,12 @@ void Answers::AnswerByMasterName(const std::string& subcommand, const Call& call
     }
     return;
   }
-  if (!KnowsName(name) || !last_primary_.has_value()) {
+  const bool replicas = subcommand == "replicas" || subcommand == "slaves";
+  if (!KnowsName(name) || !(last_primary_.has_value() || (view_.follows && replicas))) {
     out->Error("ERR No such master with that name");
   } else if (subcommand == "master") {
     Primary(name, out);
-  } else if (subcommand == "replicas" || subcommand == "slaves") {
+  } else if (replicas) {
     out->Array(view_.replicas.size());
     for (const ReplicaView& replica : view_.replicas) Replica(replica, out);
   } else if (subcommand == "sentinels") {

@@ -43,6 +43,7 @@ struct View {
   std::vector<PeerView> peers;
   int voters = 1;         // members that take part, with this one
   bool can_elect = true;  // enough members are available for a failover
+  bool follows = false;   // a source, so there is no primary, and all members are replicas
   friend bool operator==(const View&, const View&) = default;
 };
 

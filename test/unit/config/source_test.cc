@@ -40,6 +40,28 @@ TEST(SourceConfig, NoSettingIsTakenAndIgnored) {
     EXPECT_THAT(LoadWithSource(text).Problems(), HasSubstr("remove")) << text;
 }
 
+TEST(SourceConfig, RedisHasItsOwnPortAndLogin) {
+  const auto load = [](const std::string& source) {
+    return LoadConfigText(
+        "cluster: demo\nname: a\nengine: redis\nelection: {path: /run/demo}\nshim: {socket: "
+        "/run/a/shim.sock}\n"
+        "redis: {data_dir: /data/a, socket: /run/a/redis.sock, replication_password_file: /data/password}\n"
+        "source: " +
+            source,
+        "m.yaml", {}, nullptr);
+  };
+  const LoadedConfig c = load("{address: old, tls: verify-ca, ca: /ca, user: default, password_file: /old}");
+  ASSERT_TRUE(c.ok()) << c.Problems();
+  EXPECT_THAT(c.config.redis_source.addresses, ElementsAre("old:6379"));
+  EXPECT_TRUE(c.config.redis_source.any_name);
+  for (const char* text :
+       {"{user: default, password_file: /old}", "{address: old, ca: /ca, user: default}",
+        "{address: old, ca: /ca, cert: /crt}", "{address: old, tls: disable, cert: /crt, key: /key}"})
+    EXPECT_THAT(load(text).Problems(), HasSubstr("remove")) << text;
+  EXPECT_THAT(load("{address: old, ca: /ca, return_address: new}").Problems(), HasSubstr("write host:port"));
+  EXPECT_THAT(LoadWithSource("source: {address: old, ca: /ca, user: u}").Problems(), HasSubstr("for Redis"));
+}
+
 TEST(SourceConfig, AUrlIsRefusedWithoutItsPassword) {
   const std::string problems =
       LoadWithSource("source: {address: 'postgres://u:secret@old/db', tls: disable}").Problems();

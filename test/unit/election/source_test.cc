@@ -101,11 +101,12 @@ class Source : public ::testing::Test {
   }
 
   // The standby leader finds that only the first `shared` of its 500 bytes are the source's.
-  Result Diverge(uint64_t shared) {
+  Result Diverge(uint64_t shared, bool amnesic = false) {
     s_.engine.id = 77;
     s_.engine.op = EngineOp::kFollowSource;
     EngineDone done;
-    done.findings = {.source = {}, .own_end = 500, .obstacle = "", .diverged = true, .shared = shared};
+    done.findings = {
+        .source = {}, .own_end = 500, .obstacle = "", .amnesic = amnesic, .diverged = true, .shared = shared};
     return Finish(s_, EngineOp::kFollowSource, done);
   }
 
@@ -246,6 +247,51 @@ TEST_F(Source, AForkOfTheSourceTakesNoWriteOfThisSite) {
   const Result r = Diverge(450);
   ASSERT_THAT(Decided(r), HasSubstr("source.term"));
   EXPECT_EQ(Written(r)->site.end, 400U) << "nor does the next fork";
+}
+
+class InMemorySource : public Source {
+ protected:
+  InMemorySource() {
+    auto set = std::make_shared<Settings>(*s_.set);
+    set->volatile_data = true;
+    s_.set = set;
+    Foreign();
+    found_.ends_clean = false;
+  }
+};
+
+TEST_F(InMemorySource, TheProofIsAReplicaOfThisClusterWithTheSameLog) {
+  EXPECT_EQ(Refusal(), "");
+  found_.complete = false;
+  EXPECT_THAT(Refusal(), HasSubstr("REPLICAOF NO ONE"));
+  found_.follows_us = false;
+  EXPECT_THAT(Refusal(), HasSubstr("a replica of another server"));
+  found_.source = {};
+  EXPECT_THAT(Refusal(), AllOf(HasSubstr("only a running one"), HasSubstr("--accept-loss")));
+  asked_.source_stopped = true;
+  EXPECT_THAT(Refusal(), HasSubstr("is for PostgreSQL"));
+}
+
+TEST_F(InMemorySource, OnlyAPromotionThatCanBeRecordedClosesIt) {
+  const auto closes = [&] { return Step(s_, asked_, kNow).state.engine.close_source; };
+  found_.source.state = SourceState::kWritable;
+  found_.closable = true;
+  EXPECT_FALSE(closes());
+  EXPECT_EQ(Refusal(), "");
+  asked_.dry_run = false;
+  EXPECT_TRUE(closes());
+  s_.store_failures = 1;
+  EXPECT_FALSE(closes());
+  asked_.force = true;
+  EXPECT_THAT(Refusal(), HasSubstr("the source was left open"));
+  s_.store_failures = 0;
+  asked_.kind = AdminKind::kDemote;
+  EXPECT_FALSE(closes());
+}
+
+TEST_F(InMemorySource, ARestartOfItDiscardsNothing) {
+  EXPECT_THAT(Decided(Diverge(450)), HasSubstr("source.term"));
+  EXPECT_THAT(Decided(Diverge(450, /*amnesic=*/true)), Not(HasSubstr("source.term")));
 }
 
 TEST_F(Source, ABlankClusterClonesItOrStaysBlank) {

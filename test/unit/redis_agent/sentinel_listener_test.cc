@@ -38,6 +38,17 @@ rpc::StatusView Cluster() {
 
 sentinel::View Seen(const rpc::StatusView& v) { return ToSentinelView(v, 26379, seconds(3), kNow); }
 
+TEST(SentinelListener, AStandbyLeaderIsOneOfTheReplicas) {
+  rpc::StatusView v = Cluster();
+  v.members[0].role = election::Role::kStandbyLeader;
+  v.source.emplace().following = true;
+  const sentinel::View view = Seen(v);
+  EXPECT_FALSE(view.primary.has_value());
+  EXPECT_TRUE(view.follows);
+  ASSERT_EQ(view.replicas.size(), 3u);
+  EXPECT_TRUE(view.replicas[0].link_up);
+}
+
 TEST(SentinelListener, ReportsTheMembersAsTheyAre) {
   const sentinel::View view = Seen(Cluster());
   ASSERT_TRUE(view.primary.has_value());

@@ -17,8 +17,23 @@ export REDISCLI_AUTH VALKEYCLI_AUTH
 ask() { timeout 3 {{ include "redis.engine" . }}-cli -h "$1" -p "$2" {{ with $tested.name }}--user {{ . }} {{ end }}"$3" "$4" ${5:+"$5"} 2>&1; }
 primary() { ask "$PRIMARY" {{ int .Values.service.primary.port }} "$@"; }
 any() { ask "$ANY" {{ int $anyPort }} "$@"; }
+{{- $source := (.Values.source | default dict).address }}
+{{- if $source }}
+leader() { ask "$LEADER" {{ int (include "redis.source.service" . | fromJson).port }} "$@"; }
+{{- end }}
 {{- if and $tested.name (not $tested.user.rules) }}
 key=mainstay:helm-test:$(date +%s)-$$
+{{- if $source }}
+# Only the cluster knows whether it follows. The key does not exist.
+knows() { said=$(leader DEL "$key"); case $said in 0 | READONLY*) ;; *) return 1 ;; esac; }
+again knows
+if [ "$said" != 0 ]; then
+  reads() { [ "$({{ ternary "any" "leader" .Values.service.any.enabled }} EXISTS "$key")" = 0 ]; }
+  again reads
+  echo "the cluster follows its source and serves reads; nothing was written"
+  exit 0
+fi
+{{- end }}
 echo "writing through $PRIMARY"
 wrote() { [ "$(primary SET "$key" seen)" = OK ]; }
 again wrote
@@ -30,8 +45,10 @@ echo "written and read"
 {{- else }}
 # No user whose rules are known here: that the servers answer has to do.
 answers() { case "$("$1" ECHO here)" in here | NOAUTH* | NOPERM* | WRONGPASS*) ;; *) return 1 ;; esac; }
-again answers primary
+again answers {{ ternary "primary" "leader" (empty $source) }}
+{{- if or (not $source) .Values.service.any.enabled }}
 again answers any
+{{- end }}
 {{- end }}
 {{- end -}}
 {{- $any := include "mainstay.serviceName" (dict "root" . "key" (ternary "any" "primary" .Values.service.any.enabled)) -}}
@@ -40,7 +57,9 @@ again answers any
 {{- if and $tested.name (ne (toString $tested.user.password) "false") -}}
 {{- $secret = dict "secret" (include "mainstay.userSecret" (dict "root" . "name" $tested.name "user" $tested.user)) "key" ($tested.user.existingSecretKey | default "password") -}}
 {{- end -}}
+{{- $env := list (dict "name" "PRIMARY" "value" (include "mainstay.clientHost" .)) (dict "name" "ANY" "value" (printf "%s.%s.svc" $any .Release.Namespace)) -}}
+{{- if (.Values.source | default dict).address -}}
+{{- $env = append $env (dict "name" "LEADER" "value" (printf "%s.%s.svc" (include "mainstay.serviceName" (dict "root" . "key" "source")) .Release.Namespace)) -}}
+{{- end -}}
 {{- include "mainstay.test" (dict "root" . "image" (include "redis.image" .) "pullPolicy" .Values.image.pullPolicy "script" (include "redis.testScript" .)
-  "secret" $secret "env" (list
-    (dict "name" "PRIMARY" "value" (include "mainstay.clientHost" .))
-    (dict "name" "ANY" "value" (printf "%s.%s.svc" $any .Release.Namespace)))) }}
+  "secret" $secret "env" $env) }}

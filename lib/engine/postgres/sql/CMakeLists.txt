@@ -1,4 +1,4 @@
 # What is said to a server, and what its answers mean: quoting, names, differences between versions.
 mainstay_library(NAME engine_postgres_sql
-  SOURCES collations.cc commit_watch.cc conninfo.cc names.cc quoting.cc risks.cc session_options.cc site_text.cc summary_watch.cc
+  SOURCES collations.cc commit_watch.cc conninfo.cc names.cc quoting.cc risks.cc session_options.cc summary_watch.cc
   DEPS mainstay::engine mainstay::election mainstay::base)

@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "lib/base/time.h"
 #include "lib/election/record.h"
+#include "lib/engine/redis/conf/source_options.h"
 
 namespace mainstay::engine::redis {
 
@@ -63,6 +64,7 @@ struct Options {
   // Fills kRestoredFolder for a new cluster; empty: that begins without data. It calls `wait` with its progress
   // until it is done, and gives up if that fails.
   std::function<absl::Status(const std::function<absl::Status(const std::string&)>& wait)> restore;
+  SourceOptions source;
   Settings settings;
 };
 

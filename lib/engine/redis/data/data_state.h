@@ -85,6 +85,9 @@ struct DataState {
   AofMark copy;
   DataPosition rdb_reach;               // lower bound for a dump.rdb that holds no offset
   SavedFile loaded = SavedFile::kNone;  // what the last process was started from
+
+  // The last term here was that of a standby leader, which follows in its own epoch.
+  bool LedStandbys() const { return following != 0 && leader.empty(); }
   friend bool operator==(const DataState&, const DataState&) = default;
 };
 

@@ -141,7 +141,11 @@ std::optional<LocatedMark> ReadMark(const Commands& file, uint64_t at) {
   std::string value;
   LocatedMark out;
   if (Argument(file, &in, &value) != ScanResult::kYes) return std::nullopt;
-  const std::vector<absl::string_view> words = absl::StrSplit(value, ' ');
+  std::vector<absl::string_view> words = absl::StrSplit(value, ' ');
+  if (words.size() == 3) {
+    out.cluster_id = std::string(words[0]);
+    words.erase(words.begin());
+  }
   if (words.size() != 2 || !absl::SimpleAtoi(words[0], &out.epoch) ||
       !absl::SimpleAtoi(words[1], &out.offset) || out.epoch <= 0 || out.offset < 0)
     return std::nullopt;
@@ -174,8 +178,8 @@ std::optional<LocatedMark> FindIn(const Commands& file, uint64_t* budget) {
 
 }  // namespace
 
-std::vector<std::string> MarkPosition(int64_t epoch) {
-  return {"EVAL", kScript, "1", kProbeKey, absl::StrCat(epoch)};
+std::vector<std::string> MarkPosition(int64_t epoch, const std::string& cluster_id) {
+  return {"EVAL", kScript, "1", kProbeKey, absl::StrCat(cluster_id, cluster_id.empty() ? "" : " ", epoch)};
 }
 
 std::optional<LocatedMark> FindMark(const std::vector<Commands>& files) {

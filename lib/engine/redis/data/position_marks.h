@@ -7,6 +7,8 @@
 //
 //   MULTI, SET mainstay:probe "<epoch> <offset>", DEL mainstay:probe, EXEC
 //
+// A cluster with a source puts its identifier before the epoch, because the other site gets the marks too.
+//
 // No client ever sees the key. The mark reaches the append-only file of each member at the same place between
 // the same writes, so what follows it there compares byte by byte.
 //
@@ -25,13 +27,14 @@
 namespace mainstay::engine::redis {
 
 // Returns the command that writes a mark. Its reply is the offset, or an error if no mark was written.
-std::vector<std::string> MarkPosition(int64_t epoch);
+std::vector<std::string> MarkPosition(int64_t epoch, const std::string& cluster_id = "");
 
 struct LocatedMark {
-  int64_t epoch = 0;   // under which it was written
-  int64_t offset = 0;  // the primary's offset at the mark
-  uint64_t since = 0;  // bytes of writes after the mark, without SELECT, which differs between files
-  uint64_t end = 0;    // end of the last complete command or transaction; the rest is never loaded
+  int64_t epoch = 0;       // under which it was written
+  int64_t offset = 0;      // the primary's offset at the mark
+  uint64_t since = 0;      // bytes of writes after the mark, without SELECT, which differs between files
+  uint64_t end = 0;        // end of the last complete command or transaction; the rest is never loaded
+  std::string cluster_id;  // whose epoch that is; "": this cluster's
   friend bool operator==(const LocatedMark&, const LocatedMark&) = default;
 };
 

@@ -181,7 +181,9 @@ absl::Status ReadReplica(const InfoLine& line, ReplicationFacts* out) {
                     NumberField(line.value, "offset", &replica.offset) &&
                     NumberField(line.value, "lag", &replica.lag);
   if (!good) return Odd(line.key, line.value);
-  if (*ip == kBackupUser) {
+  const bool site = absl::StartsWith(*ip, kSiteHostPrefix);
+  if (site && *state == "online" && out->sites.size() < kMaxReplicas) out->sites.emplace_back(*ip);
+  if (site || *ip == kBackupUser) {
     out->connected_replicas = std::max<int64_t>(out->connected_replicas, 1) - 1;
     return absl::OkStatus();
   }

@@ -124,9 +124,10 @@ struct ReplicationFacts {
   int64_t backlog_size = 0, backlog_first = 0, backlog_length = 0;
   int64_t good_replicas = -1;  // min_slaves_good_slaves; -1: min-replicas-to-write is off
 
-  // Of a primary, without the readers of backups:
+  // Of a primary, without the readers of backups and the sites that follow it:
   int64_t connected_replicas = 0;
   std::vector<ReplicaFacts> replicas;
+  std::vector<std::string> sites;  // that are online, as FormatSiteHost names them
 
   // Of a replica:
   std::string primary_host;

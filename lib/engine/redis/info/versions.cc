@@ -42,4 +42,10 @@ bool CanRead(const ServerVersion& server, const SavedBy& saved) {
   return AtLeast(server, saved.writer.major, saved.writer.minor);
 }
 
+bool CanReplicate(const ServerVersion& replica, const ServerVersion& primary) {
+  if (replica.valkey == primary.valkey) return AtLeast(replica, primary.major, primary.minor);
+  // The two parted at 7.2.
+  return replica.valkey ? !AtLeast(primary, 7, 3) : !AtLeast(primary, 8, 0) && AtLeast(replica, 7, 2);
+}
+
 }  // namespace mainstay::engine::redis

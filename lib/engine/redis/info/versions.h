@@ -43,6 +43,8 @@ struct SavedBy {
 // Formats only grow, and no server reads a newer one (RDB_VERSION in rdb.h). 11, of Redis 7.2 and Valkey 7.2
 // to 8.1, is the last that both know: Valkey refuses Redis' 12 and later (RDB_FOREIGN_VERSION_MIN).
 bool CanRead(const ServerVersion& server, const SavedBy& saved);
+// Whether `replica` can load the snapshots of `primary`, and knows the commands in its stream.
+bool CanReplicate(const ServerVersion& replica, const ServerVersion& primary);
 
 }  // namespace mainstay::engine::redis
 

@@ -1,0 +1,93 @@
+// What a cluster beside an outside source concludes from the servers' answers.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "absl/strings/str_join.h"
+#include "lib/engine/redis/conf/site_users.h"
+#include "lib/engine/redis/info/history.h"
+#include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/info/versions.h"
+
+namespace mainstay::engine::redis {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+
+TEST(RedisSource, HistoriesPartWhereAnIdEnded) {
+  const ReplicationFacts old{.replid = "x", .offset = 500};
+  const ReplicationFacts promoted{.replid = "y", .replid2 = "x", .offset = 900, .second_offset = 401};
+  const ReplicationFacts rival{.replid = "z", .replid2 = "x", .offset = 700, .second_offset = 451};
+  EXPECT_EQ(SharedOffset(old, {.replid = "x", .offset = 800}), 500);
+  EXPECT_EQ(SharedOffset(old, promoted), 400);
+  EXPECT_EQ(SharedOffset(promoted, old), 400);
+  EXPECT_EQ(SharedOffset(promoted, rival), 400);
+  EXPECT_EQ(SharedOffset(old, {.replid = "restarted", .offset = 500}), std::nullopt);
+}
+
+TEST(RedisSource, AStreamResumesOnlyWithinHistoryAndBacklog) {
+  const ReplicationFacts source{.replid = "y",
+                                .replid2 = "x",
+                                .offset = 900,
+                                .second_offset = 401,
+                                .backlog_active = true,
+                                .backlog_first = 301};
+  for (const auto& [replid, offset] : {std::pair("y", 900), {"x", 400}, {"x", 300}})
+    EXPECT_TRUE(CanResume(source, replid, offset)) << replid << offset;
+  for (const auto& [replid, offset] : {std::pair("y", 901), {"x", 401}, {"x", 299}, {"?", 400}})
+    EXPECT_FALSE(CanResume(source, replid, offset)) << replid << offset;
+}
+
+TEST(RedisSource, AReplicaMustKnowTheFormatsOfItsPrimary) {
+  const auto redis = [](const char* text) { return ParseVersion(false, text); };
+  const auto valkey = [](const char* text) { return ParseVersion(true, text); };
+  EXPECT_TRUE(CanReplicate(redis("8.8.0"), redis("6.2.6")));
+  EXPECT_TRUE(CanReplicate(redis("7.0.1"), redis("7.0.15")));
+  EXPECT_FALSE(CanReplicate(redis("7.0.15"), redis("7.2.0")));
+  EXPECT_TRUE(CanReplicate(valkey("9.1.0"), redis("7.2.11")));
+  EXPECT_FALSE(CanReplicate(valkey("9.1.0"), redis("7.4.0")));
+  EXPECT_FALSE(CanReplicate(redis("8.8.0"), valkey("9.0.0")));
+}
+
+TEST(RedisSource, TheTokenReadsBack) {
+  const Shown shown{"c1", 2, {.id = "ab", .following = true, .turn = 3, .successor = "cd", .end = 77}};
+  const auto listed = [](const Shown& s) {
+    return NamedValues{{kShownUser, absl::StrJoin(ShownRules(s), " ")}};
+  };
+  EXPECT_EQ(ReadShown(listed(shown)), shown);
+  EXPECT_EQ(ReadShown(listed({"c1", 0, {}})), (Shown{"c1", 0, {}}));
+  EXPECT_EQ(ReadShown({{kShownUser, "off -@all"}}), std::nullopt);
+}
+
+TEST(RedisSource, EveryPasswordMustWorkOnTheOtherSide) {
+  const Logins there = ReadLogins({{"same", "on #a"},
+                                   {"rotating", "on #a #b"},
+                                   {"open", "on nopass"},
+                                   {"gone", "on #a"},
+                                   {"disabled", "off #a"},
+                                   {"mainstay-site", "on #a"},
+                                   {"any", "on #a"}});
+  const Logins here = ReadLogins({{"same", "on #b #a"},
+                                  {"rotating", "on #a #b !b"},
+                                  {"open", "on nopass #a"},
+                                  {"gone", "on #a reset"},
+                                  {"any", "on #b nopass"}});
+  const LoginGaps gaps = CompareLogins(there, here);
+  EXPECT_THAT(gaps.missing, ElementsAre("gone"));
+  EXPECT_THAT(gaps.other_password, ElementsAre("rotating"));
+  EXPECT_THAT(gaps.need_password, ElementsAre("open"));
+}
+
+TEST(RedisSource, AFollowingSiteIsNoReplica) {
+  const auto info =
+      ParseInfo("# Replication\r\nrole:master\r\nconnected_slaves:1\r\nslave0:ip=" + FormatSiteHost("ab") +
+                ",port=0,state=online,offset=0,lag=0\r\nmaster_replid:" + std::string(40, 'a') +
+                "\r\nmaster_repl_offset:5\r\n");
+  ASSERT_TRUE(info.ok()) << info.status();
+  EXPECT_THAT(info->replication->replicas, IsEmpty());
+  EXPECT_EQ(info->replication->connected_replicas, 0);
+  EXPECT_THAT(info->replication->sites, ElementsAre(FormatSiteHost("ab")));
+}
+
+}  // namespace
+}  // namespace mainstay::engine::redis
