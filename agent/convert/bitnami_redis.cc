@@ -80,6 +80,18 @@ void TakeFlags(Conversion* c, Field flags) {
   TakeParameters(c, flags);
 }
 
+void BitnamiExternalMaster(Conversion* c, Field replica) {
+  const Field root = c->root;
+  for (const Field master : {root["sentinel.externalMaster"], replica["externalMaster"]}) {
+    if (!master["enabled"].IsTrue() || c->follows) {
+      Skip(master, c->follows ? "a cluster has only one source" : "it is off");
+      continue;
+    }
+    TakeExternalMaster(c, master, root["tls.enabled"].IsTrue());
+    if (c->follows) Accept(master["enabled"], "source.address");
+  }
+}
+
 }  // namespace
 
 void FromBitnamiRedis(Conversion* c) {
@@ -96,14 +108,7 @@ void FromBitnamiRedis(Conversion* c) {
     TakeInstances(c, root["cluster.slaveCount"].Or(root["replica.replicaCount"]), sentinel ? 0 : 1);
   Skip(root["replica.replicaCount"], "it does not count here");
   BitnamiRedisUser(c, pods, sentinel);
-  for (const Field master : {root["sentinel.externalMaster"], replica["externalMaster"]}) {
-    if (!master["enabled"].IsTrue() || c->follows) {
-      Skip(master, c->follows ? "a cluster has only one source" : "it is off");
-      continue;
-    }
-    TakeExternalMaster(c, master, root["tls.enabled"].IsTrue());
-    if (c->follows) Accept(master["enabled"], "source.address");
-  }
+  BitnamiExternalMaster(c, replica);
   for (const Field text : {root["commonConfiguration"], root["configmap"], pods["configuration"]})
     TakeParameters(c, text);
   TakeFlags(c, pods["extraFlags"]);

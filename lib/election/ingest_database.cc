@@ -148,6 +148,11 @@ std::optional<Position> CleanEnd(const State& s, const EngineDone& e, const Engi
   return Position{s.memory.lineage, e.offset, e.timeline};
 }
 
+// After a demotion the same process leads the standbys, so in-memory data must not count as gone.
+bool RunsOn(const State& s, const EngineDone& e, const EngineRequest& op) {
+  return s.set->volatile_data && s.next_site && CleanEnd(s, e, op);
+}
+
 void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
   State& s = c.s;
   s.engine_failures = 0;
@@ -193,9 +198,7 @@ void IngestEngineOk(Context& c, const EngineDone& e, const EngineRequest& op) {
     case EngineOp::kStop:
     case EngineOp::kKill:
       if (s.demotion) s.demotion->log_end = CleanEnd(s, e, op);
-      // After a demotion the same process leads the standbys, so its data must not count as gone.
-      s.db.state =
-          c.set().volatile_data && s.next_site && CleanEnd(s, e, op) ? DbState::kRunning : DbState::kStopped;
+      s.db.state = RunsOn(s, e, op) ? DbState::kRunning : DbState::kStopped;
       s.db.writable = false;
       s.open_epoch = 0;
       break;

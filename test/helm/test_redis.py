@@ -314,9 +314,9 @@ class Family(Case):
             with open(os.path.join(chart, "values.yaml"), encoding="utf-8") as f, open(os.path.join(chart, "values.schema.json"), encoding="utf-8") as g:
                 return yaml.safe_load(f), json.load(g)
         (one, schema), (other, their) = load(CHART), load(REDIS)
-        for key in ("service", "networkPolicy"):  # only PostgreSQL can follow another site
-            del one[key]["source"], schema["properties"][key]["properties"]["source"]
-        for key in sorted(set(one) & set(other) - {"mainstay", "persistence", "backup", "restore"}):
+        for key in ("address", "caSecret", "tls"):  # the logins differ
+            self.assertEqual(schema["properties"]["source"]["properties"][key], their["properties"]["source"]["properties"][key])
+        for key in sorted(set(one) & set(other) - {"mainstay", "persistence", "backup", "restore", "source"}):
             with self.subTest(key=key):
                 self.assertEqual(schema["properties"][key], their["properties"][key])
         for key in ("quantity", "resources", "amounts", "strings", "service"):

@@ -1,7 +1,9 @@
 """Redis clusters with an outside source: plain servers, real Sentinels, and two sites that name each other."""
 import contextlib
 import os
+import pwd
 import shutil
+import subprocess
 import types
 
 import pki
@@ -105,6 +107,10 @@ class RedisSite(RedisCluster):
     def set_source(self, *addresses):
         self.overrides["source"] = {"address": ",".join(addresses), **(self.secret.config() if self.tls else {"tls": "disable"})}
         return self
+
+    def mainstay(self, *words):
+        return subprocess.run([os.path.join(self.bin, "mainstay"), *words], capture_output=True, text=True, timeout=60, env=self.environment(), check=False,
+                              cwd="/", user=self.user, group=pwd.getpwnam(self.user).pw_gid if self.user else None)
 
     def wait_said(self, text):
         """In the status of the cluster, whichever member has it."""

@@ -8,6 +8,7 @@ from source_redis import RedisSourceCase, copies
 class Moving(RedisSourceCase):
     def test_in_from_a_plain_server_and_back(self):
         site, old = self.beside_plain(tls=True)
+        own = old.replica("own")
         load = self.writes_to(old, *site.members)
         self.assertRegex(self.findings(site), "(?s)cannot log in here: default\n.*0 problems")
         leader = site.start().wait_following()
@@ -33,7 +34,7 @@ class Moving(RedisSourceCase):
         site.wait_writes(load, 20)
         site.wait_following()
         site.wait_green()
-        self.assert_nothing_lost(load, old, *site.members)
+        self.assert_nothing_lost(load, old, own, *site.members)
         self.assertEqual(copies(old, *site.members), before)
 
 

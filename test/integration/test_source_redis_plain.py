@@ -13,6 +13,7 @@ from source_sites import Link
 from versions import CACHE
 
 NEWER = os.path.join(CACHE, "redis-server-8.8", "bin")
+OLDEST = os.path.join(CACHE, "redis-server-6.2", "bin")
 
 
 class Beginning(RedisSourceCase):
@@ -33,7 +34,8 @@ class Beginning(RedisSourceCase):
         old.admin("SETRANGE", "large", 40 << 20, "x")
         old.admin("CONFIG", "SET", "min-replicas-to-write", 1)
         old.admin("ACL", "SETUSER", "mainstay-site", "-replicaof", "-psync")
-        site.overrides["redis/memory_limit"] = "32MB"
+        limited = {**site.environment(), "MAINSTAY_REDIS_MEMORY_LIMIT": "32MB"}
+        site.environment = lambda: limited
         before = old.admin("CONFIG", "GET", "*"), old.admin("ACL", "LIST")
         found = self.findings(site)
         for words in ("problem: The source has 20 databases", "problem: The source does not allow these commands: +psync, +replicaof\n", "problem: The source uses",
@@ -72,7 +74,7 @@ class Beginning(RedisSourceCase):
         source["tls"] = "verify-ca"
         self.assertIn("0 problems", self.findings(site))
         stranger = pki.Secret(os.path.join(site.scratch.path, "stranger"), site.own)
-        stranger.write(pki.Authority(os.path.join(site.scratch.path, "pki2"), "other").issue(site.scratch.path, "other", "localhost"))
+        stranger.write(pki.Authority(os.path.join(site.scratch.path, "pki2"), "strangers").issue(site.scratch.path, "other", "localhost"))
         source["ca"] = stranger.path("ca.crt")
         self.assertRegex(self.findings(site), "problem: .*is not trusted")
         site.start().wait_said("is not trusted")
@@ -85,6 +87,7 @@ class Beginning(RedisSourceCase):
         site.set_source(old.address)
         old.prepare()
         site.start().wait_said("here cannot read the data of Redis 8.8")
+        site.wait_said("modules of the source are not loaded here: vectorset")
         self.assertEqual(copies(old), 0)
 
 
@@ -223,6 +226,37 @@ class Promotion(RedisSourceCase):
         site.wait_key("unreplicated", None)
         site.wait_key("before", "the move")
         self.assertTrue(site.wait_following().status().get("losses"))
+
+    @unittest.skipUnless(os.path.isdir(OLDEST), "needs Redis 6.2")
+    def test_in_from_the_oldest_version_with_more_data_than_the_sockets_hold(self):
+        site = self.closing(RedisSite(tls=True))
+        old = PlainRedis(site, "old", "repl-diskless-sync yes", "rdbcompression no", bin_dir=OLDEST, tls=True).start()
+        site.set_source(old.address)
+        old.prepare().ask("EVAL", "for i = 1, 64 do redis.call('SETRANGE', 'large' .. i, 1000000, 'x') end", 0, timeout=30)
+        load = self.writes_to(old, *site.members)
+        site.start().wait_following()
+        site.ask("promote")
+        site.wait_writes(load, 20)
+        site.wait("the source follows", lambda: old.info().get("master_link_status") == "up", 60)
+        self.assertEqual(site.wait_ready().ask("DEL", *(f"large{i + 1}" for i in range(64))), 64)
+        self.assert_nothing_lost(load, old, *site.members)
+        self.assertEqual(copies(old), 1)
+
+    def test_removing_the_source_changes_no_role(self):
+        site, old = self.beside_plain()
+        site.start().wait_following()
+        del site.overrides["source"]
+        for m in site.members:
+            m.agent.kill()
+            m.start_agent()
+        site.wait_warning("source.address is not set")
+        site.wait_following(streaming=False)
+        site.wait("its link has ended", lambda: old.info()["connected_slaves"] == "0", 30)
+        self.assert_refused(site, "promote", because="source.address is not set")
+        site.ask("promote", "--accept-loss")
+        site.wait_ready()
+        site.wait_key("before", "the move")
+        site.wait_green()
 
     def test_what_is_no_proof(self):
         site, old = self.beside_plain()

@@ -82,19 +82,23 @@ class Swaps(RedisSourceCase):
         sites.heal()
         west.wait_following()
         west.write_users(f"user {APP} on >another ~* +@all", f"user watch on >{PASSWORD} +role +info +ping")
-        west.ask("reload")
+        for m in west.members:
+            m.ctl("reload", m.name)
         self.assert_refused(east, "demote", because=f"does not work at the source: {APP}")
         next(m for m in east.members if m is not east.holder()).kill_all()
         west.wait_warning("must not count as one")
         east.wait("the primary refuses writes", lambda: east.primary().info()["min_slaves_good_slaves"] == "0", 30)
 
     @unittest.skipIf(server_version() < [7], "appendonly is refused with Redis 6.2")
-    def test_the_other_sites_epochs_do_not_count_here(self):
-        sites = self.two_sites(parameters={"appendonly": "yes"})
+    def test_missed_failovers_need_no_flag_and_their_epochs_do_not_count_here(self):
+        sites = self.two_sites(linked=True, parameters={"appendonly": "yes"})
         east, west = sites.east, sites.west
+        sites.cut()  # for more failovers than a server remembers
         while east.holder().status()["epoch"] < west.holder().status()["epoch"] + 4:
             east.wait("a switchover", lambda: east.ask("switchover", check=False).returncode == 0, 60)
             east.wait_ready()
+        sites.heal()
+        west.wait("it streams again", lambda: east.primary().info()["master_replid"] == west.wait_following().info()["master_replid"], 60)
         east.primary().ask("SET", "marked", "by east")
         east.wait_probes([east.primary()])
         west.wait_key("marked", "by east")
@@ -106,6 +110,7 @@ class Swaps(RedisSourceCase):
         west.start().wait("a standby leader", west.holder, 60)
         self.assertEqual([m.data_state()["disk"]["aof_reign"] <= epoch for m in west.members], [True, True])
         self.assertEqual(west.holder().ask("GET", "marked"), "by east")
+        self.assertEqual([m.http("/readyz")[0] == 200 for m in west.members], [m is west.holder() for m in west.members])
 
 
 class Backups(RedisSourceCase):
@@ -121,7 +126,9 @@ class Backups(RedisSourceCase):
         east.wait("it can be restored", lambda: "restorable_from" in east.holder().status().get("archive", {}), 120, 0.5)
         west.wait_green()
         self.assertEqual(os.listdir(west.folder), [])
-        self.assertIn("no writable primary", west.ask("backup", check=False).stderr)
+        for words in (["backup"], ["backup", "verify"]):
+            done = west.mainstay(*words, "--config", west.holder().config_file)
+            self.assertEqual(done.returncode, 0, done.stderr)
         swap(load, east)
         west.wait("it can be restored", lambda: "restorable_from" in west.holder().status().get("archive", {}), 120, 0.5)
         east.wait_green()

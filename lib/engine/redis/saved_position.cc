@@ -135,7 +135,11 @@ absl::Status SavedPosition::Commit(const Info& info, const std::function<void(Da
     next.term = term;
     next.term_from = next.floor;
   }
-  if (info.replication.has_value()) AddHistory(&next, info.replication->replid);
+  if (info.replication.has_value()) {
+    const bool shows = options_.source.configured() && !next.replids.empty();
+    next.forks = shows ? ForksOf(*info.replication, next.replids.back(), next.forks) : Forks{};
+    AddHistory(&next, info.replication->replid);
+  }
   // The floor moves all the time and is no reason to save here: KeepFloor saves it.
   DataState same = next;
   same.floor = data_.floor;

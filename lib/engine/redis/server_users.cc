@@ -224,7 +224,8 @@ absl::Status ServerUsers::SetSiteUsers(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string site, DerivePassword(file, kSiteUser));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string back, DerivePassword(file, kReturnPrefix));
   const std::string returns = kReturnPrefix + data_.cluster_id;
-  const Shown shown{data_.cluster_id, guard_.Active().min_replicas, part_->site};
+  const Shown shown{data_.cluster_id, guard_.Active().min_replicas, part_->site,
+                    data_.replids.empty() ? "" : data_.replids.back(), data_.forks};
   MAINSTAY_ASSIGN_OR_RETURN(
       const std::vector<Reply> replies,
       server_.AskAll(

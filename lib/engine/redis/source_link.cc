@@ -118,7 +118,7 @@ ReplicationFacts SourceLink::OwnHistory(const Info& info) const {
 absl::Status SourceLink::Diverged(const Info& own, const SourceAnswer& source,
                                   election::SourceFindings* findings) {
   const ReplicationFacts history = OwnHistory(own);
-  const std::optional<int64_t> shared = SharedOffset(history, source.replication());
+  const std::optional<int64_t> shared = SharedOffset(history, source.replication(), source.forks);
   findings->harmless = shared == history.offset;
   if (!findings->harmless && source.report.state != SourceState::kWritable) {
     return absl::UnavailableError(
@@ -135,7 +135,7 @@ absl::Status SourceLink::Diverged(const Info& own, const SourceAnswer& source,
   judged_ = ProcessAndHistory(source);
   if (findings->harmless)
     return absl::UnavailableError(
-        "the source's backlog no longer has what this cluster lacks, so it is copied again");
+        "the source cannot resume the stream where this cluster is, so it is copied again");
   return absl::FailedPreconditionError(absl::StrCat(
       shared.has_value() ? absl::StrCat("the source lacks the last ", history.offset - *shared,
                                         " bytes of this cluster's stream")
@@ -150,7 +150,7 @@ absl::Status SourceLink::Discard(const election::EngineRequest& op, const Info& 
   if (std::exchange(judged_, "") != ProcessAndHistory(source))
     return absl::AbortedError("the source has changed since this cluster was allowed to discard");
   const ReplicationFacts history = OwnHistory(own);
-  const std::optional<int64_t> shared = SharedOffset(history, source.replication());
+  const std::optional<int64_t> shared = SharedOffset(history, source.replication(), source.forks);
   // The members keep the old data until the copy is complete, and then get it under the new term.
   MAINSTAY_RETURN_IF_ERROR(users_.KeepReplicationUser(0, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info copied, Copy(source, op.site.id, deadline));

@@ -182,7 +182,7 @@ absl::Status SourceLink::Ask(const election::EngineRequest& op, election::Source
     if (source.sentinels > 0) {
       findings->obstacle =
           "Sentinels watch the source, and would open it again or promote one of its replicas; "
-          "stop all of them, and any operator, first";
+          "stop all of them and any operator, and wait five seconds";
     } else if (source.parameters["replica-read-only"] != "yes") {
       findings->obstacle =
           "the source would accept writes even as a replica; set replica-read-only yes there";

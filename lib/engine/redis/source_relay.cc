@@ -1,6 +1,7 @@
 #include "lib/engine/redis/source_relay.h"
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -271,6 +272,8 @@ absl::StatusOr<HostPort> SourceRelay::Listen() {
   if (!listener.valid() || bind(listener.get(), any, size) != 0 || listen(listener.get(), 4) != 0 ||
       getsockname(listener.get(), any, &size) != 0)
     return ErrnoStatus(errno, "listening on", "127.0.0.1, to relay the source's stream");
+  const int on = 1;  // the accepted sockets inherit it; without it they are only slower
+  static_cast<void>(setsockopt(listener.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on));
   shared_->listener = std::move(listener);
   at_ = {"127.0.0.1", ntohs(address.sin_port)};
   thread_ = BoundedThread("source-relay", [shared = shared_] { Link::AcceptAll(shared.get()); });

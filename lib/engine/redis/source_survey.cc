@@ -17,6 +17,10 @@ namespace {
 using election::SourceState;
 
 constexpr Duration kServerTimeout = std::chrono::seconds(3);
+constexpr Duration kSlowPause =
+    std::chrono::seconds(15);  // for a server that timed out, while a primary answers
+// After a failover a Sentinel drops its connections, and makes them again a second later.
+constexpr Duration kSentinelsLinger = std::chrono::seconds(5);
 
 absl::Status AskForeign(SourceSession& session, SourceAnswer* out, MonoTime deadline) {
   std::vector<Command> commands = {{"PUBSUB", "NUMSUB", "__sentinel__:hello"}};
@@ -73,6 +77,7 @@ absl::StatusOr<SourceAnswer> SourceSurvey::AskOne(const std::string& address, co
     out.holder = true;
     out.min_replicas = shown->min_replicas;
     out.report.site = shown->site;
+    out.forks = ForksOf(out.replication(), shown->replid, shown->forks);
   }
   return out;
 }
@@ -84,13 +89,20 @@ SourceAnswer SourceSurvey::Ask(const std::string& cluster_id, const std::string&
   SourceAnswer best;
   int writable = 0;
   for (const std::string& address : addresses) {
+    const MonoTime asked = BootClock().Now();
+    if (best.holder && asked < slow_until_[address]) continue;
     absl::StatusOr<SourceAnswer> one =
-        AskOne(address, cluster_id, std::min(deadline, BootClock().Now() + kServerTimeout));
+        AskOne(address, cluster_id, std::min(deadline, asked + kServerTimeout));
     if (!one.ok()) {
+      if (BootClock().Now() > asked + kServerTimeout / 3) slow_until_[address] = asked + kSlowPause;
       failures.push_back(absl::StrCat(address, ": ", one.status().message()));
       const bool silent = absl::IsUnavailable(one.status()) || absl::IsDeadlineExceeded(one.status());
       if (!silent && best.address.empty()) best.report.state = SourceState::kRefusing;
       continue;
+    }
+    if (one->sentinels > 0) {
+      sentinels_ = one->sentinels;
+      sentinels_until_ = BootClock().Now() + kSentinelsLinger;
     }
     writable += one->report.state == SourceState::kWritable ? 1 : 0;
     if (best.address.empty() || RankOf(*one, replid) > RankOf(best, replid)) best = *std::move(one);
@@ -102,6 +114,7 @@ SourceAnswer SourceSurvey::Ask(const std::string& cluster_id, const std::string&
   best.at = began;
   best.failures = std::move(failures);
   best.writable = writable;
+  best.sentinels = began < sentinels_until_ ? sentinels_ : 0;
   return best;
 }
 

@@ -27,9 +27,10 @@ struct SourceAnswer {
   Logins logins;
   bool holder = false;  // it accepts writes, or leads a Mainstay cluster
   int64_t min_replicas = 0;
+  Forks forks;  // if it is Mainstay's
   // Unless it is Mainstay's:
   NamedValues parameters;  // a few
-  int64_t sentinels = 0;   // that are connected to it
+  int64_t sentinels = 0;   // that are connected to any of the servers, or were so just now
 
   const ReplicationFacts& replication() const { return *info.replication; }  // needs an address
   // Whether a link from here would be what lets the source satisfy min-replicas-to-write.
@@ -53,7 +54,10 @@ class SourceSurvey {
 
   const Options& options_;
   std::map<std::string, SourceSession> sessions_;
+  std::map<std::string, MonoTime> slow_until_;
   std::string chosen_;  // last time
+  int64_t sentinels_ = 0;
+  MonoTime sentinels_until_;
 };
 
 }  // namespace mainstay::engine::redis

@@ -25,6 +25,17 @@ TEST(RedisSource, HistoriesPartWhereAnIdEnded) {
   EXPECT_EQ(SharedOffset(old, {.replid = "restarted", .offset = 500}), std::nullopt);
 }
 
+TEST(RedisSource, ForksLastOnlyWhileTheChainIsUnbroken) {
+  const ReplicationFacts z{.replid = "z", .replid2 = "y", .offset = 900, .second_offset = 701};
+  const Forks forks = ForksOf(z, "y", {{"x", 400}});
+  EXPECT_EQ(forks, (Forks{{"x", 400}, {"y", 700}}));
+  EXPECT_EQ(ParseForks(FormatForks(forks)), forks);
+  EXPECT_EQ(SharedOffset({.replid = "x", .offset = 500}, z, forks), 400);
+  EXPECT_EQ(ForksOf(z, "z", forks), forks);
+  EXPECT_EQ(ForksOf(z, "w", {{"x", 400}}), (Forks{{"y", 700}}));
+  EXPECT_THAT(ForksOf({.replid = "restarted"}, "z", forks), IsEmpty());
+}
+
 TEST(RedisSource, AStreamResumesOnlyWithinHistoryAndBacklog) {
   const ReplicationFacts source{.replid = "y",
                                 .replid2 = "x",
@@ -50,7 +61,11 @@ TEST(RedisSource, AReplicaMustKnowTheFormatsOfItsPrimary) {
 }
 
 TEST(RedisSource, TheTokenReadsBack) {
-  const Shown shown{"c1", 2, {.id = "ab", .following = true, .turn = 3, .successor = "cd", .end = 77}};
+  const Shown shown{"c1",
+                    2,
+                    {.id = "ab", .following = true, .turn = 3, .successor = "cd", .end = 77},
+                    "z",
+                    {{"x", 4}, {"y", 7}}};
   const auto listed = [](const Shown& s) {
     return NamedValues{{kShownUser, absl::StrJoin(ShownRules(s), " ")}};
   };

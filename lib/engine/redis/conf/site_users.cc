@@ -17,7 +17,8 @@ namespace mainstay::engine::redis {
 
 AclRules ShownRules(const Shown& shown) {
   const std::string text =
-      absl::StrCat("cluster=", shown.cluster_id, " min=", shown.min_replicas, " ", SiteText(shown.site));
+      absl::StrCat("cluster=", shown.cluster_id, " min=", shown.min_replicas, " replid=", shown.replid,
+                   " forks=", FormatForks(shown.forks), " ", SiteText(shown.site));
   return {"off", absl::StrCat("~", absl::StrReplaceAll(text, {{" ", ","}}))};
 }
 
@@ -28,7 +29,10 @@ std::optional<Shown> ReadShown(const NamedValues& users) {
     if (!absl::ConsumePrefix(&rule, "~")) continue;
     const std::string text = absl::StrReplaceAll(rule, {{",", " "}});
     std::map<std::string, std::string> fields = SiteFields(text);
-    Shown out{.cluster_id = fields["cluster"], .site = ParseSiteText(text).value_or(election::Site{})};
+    Shown out{.cluster_id = fields["cluster"],
+              .site = ParseSiteText(text).value_or(election::Site{}),
+              .replid = fields["replid"],
+              .forks = ParseForks(fields["forks"])};
     if (absl::SimpleAtoi(fields["min"], &out.min_replicas)) return out;
   }
   return std::nullopt;

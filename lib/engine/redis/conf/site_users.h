@@ -12,6 +12,7 @@
 
 #include "lib/election/record.h"
 #include "lib/engine/redis/conf/drift.h"
+#include "lib/engine/redis/info/history.h"
 
 namespace mainstay::engine::redis {
 
@@ -21,6 +22,8 @@ struct Shown {
   std::string cluster_id;
   int32_t min_replicas = 0;
   election::Site site;
+  std::string replid;  // the last one that its agent has recorded
+  Forks forks;         // that led to that
   friend bool operator==(const Shown&, const Shown&) = default;
 };
 AclRules ShownRules(const Shown& shown);

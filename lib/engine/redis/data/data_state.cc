@@ -18,6 +18,8 @@ absl::Status ReadTexts(const JsonView& view, DataState* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->nonce, view.String("nonce", kMaxText));
   MAINSTAY_ASSIGN_OR_RETURN(out->run_id, view.String("run_id", kMaxText));
   MAINSTAY_ASSIGN_OR_RETURN(out->replids, view.Strings("replids", kMaxHistories, kMaxText));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string forks, view.StringOr("forks", kMaxBytes, ""));
+  out->forks = ParseForks(forks);
   MAINSTAY_ASSIGN_OR_RETURN(out->leader, view.String("leader", kMaxText));
   MAINSTAY_ASSIGN_OR_RETURN(out->leader_address, view.String("leader_address", kMaxText));
   return absl::OkStatus();
@@ -108,6 +110,7 @@ std::string EncodeDataState(const DataState& data) {
   j["reinit"] = data.reinit;
   j["run_id"] = data.run_id;
   j["replids"] = data.replids;
+  if (!data.forks.empty()) j["forks"] = FormatForks(data.forks);
   j["floor"] = data.floor;
   j["aof_seq"] = data.aof.seq;
   j["aof_size"] = data.aof.size;

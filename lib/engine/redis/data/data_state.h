@@ -23,6 +23,7 @@
 #include "absl/strings/string_view.h"
 #include "lib/engine/redis/data/position_marks.h"
 #include "lib/engine/redis/data/saved_files.h"
+#include "lib/engine/redis/info/history.h"
 #include "lib/engine/redis/info/info.h"
 
 namespace mainstay::engine::redis {
@@ -61,6 +62,7 @@ struct DataState {
   std::string run_id;                // of the process that holds the data as the election knows them
   std::vector<std::string> replids;  // replication ids whose history these data are of, newest last
   std::vector<int64_t> terms;        // for each replid, the last term in which it was seen; 0: unknown
+  Forks forks;                       // that led to the newest replid; only with a source
   uint64_t floor = 0;                // a position that the in-memory data are known to have reached
   int64_t floor_ms = 0;              // when they reached it (Unix time, for display)
   bool keys = false;                 // there were keys then
