@@ -37,6 +37,8 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
     return "there is no source to follow: set source.address on every member";
   if (e.kind == AdminKind::kPromote && s.view->site == Site{})
     return "this cluster has never followed a source";
+  if (e.kind == AdminKind::kPromote && e.source_stopped && c.set().volatile_data)
+    return "--source-stopped is for PostgreSQL; leave the source running, or add --accept-loss instead";
   if (e.kind == AdminKind::kForget) {
     if (e.target == c.set().self.name) return "the primary cannot be forgotten: switch over first";
     if (s.view->FindMember(e.target) == nullptr) return "no member " + e.target;

@@ -143,6 +143,7 @@ bool HandoverRefused(const Context& c) {
 void ActHandoverRefused(Context& c) {
   c.facts = c.s.handover->problem;
   c.s.restore.reset();  // or the next switchover would go on with it
+  c.s.next_site.reset();
   SetPhase(c, Phase::kPrimary);
   FinishAdminRequest(c, AdminStatus::kRefused, c.facts + ". " + c.set().self.name + " stays the primary");
 }

@@ -100,8 +100,6 @@ bool TokenIsForUs(const Site& own, const SourceReport& source) {
 }
 
 std::string RefusePromotion(const State& s, const SourceFindings& f) {
-  if (s.set->volatile_data && s.admin->source_stopped)
-    return "--source-stopped is for PostgreSQL; leave the source running, or add --accept-loss instead";
   if (f.closable && f.source.state == SourceState::kWritable)
     return s.admin->dry_run ? "" : "the lock's store does not answer, so the source was left open";
   if (f.source.state == SourceState::kWritable) {

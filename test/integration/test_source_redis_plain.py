@@ -261,6 +261,8 @@ class Promotion(RedisSourceCase):
     def test_what_is_no_proof(self):
         site, old = self.beside_plain()
         site.start().wait_following()
+        self.assert_refused(site, "promote", "--source-stopped", because="is for PostgreSQL")
+        self.assertTrue(old.accepts_writes())
         old.admin("ACL", "SETUSER", APP, ">another")
         self.assertIn(f"does not work here: {APP}", self.findings(site))
         self.assert_refused(site, "promote", because=f"does not work here: {APP}")
@@ -278,7 +280,6 @@ class Promotion(RedisSourceCase):
         self.assert_refused(site, "promote", because="a replica of another server")
         old.kill()
         self.assert_refused(site, "promote", because="only a running one can show")
-        self.assert_refused(site, "promote", "--source-stopped", because="is for PostgreSQL")
         self.assertIsNone(site.primary())
         self.assertRegex(site.ask("promote", "--accept-loss").stdout, "the last write here is from 2")
         site.wait_ready()

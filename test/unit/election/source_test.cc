@@ -268,8 +268,26 @@ TEST_F(InMemorySource, TheProofIsAReplicaOfThisClusterWithTheSameLog) {
   EXPECT_THAT(Refusal(), HasSubstr("a replica of another server"));
   found_.source = {};
   EXPECT_THAT(Refusal(), AllOf(HasSubstr("only a running one"), HasSubstr("--accept-loss")));
+}
+
+TEST_F(InMemorySource, ARefusedFlagDoesNotCloseIt) {
+  asked_.dry_run = false;
   asked_.source_stopped = true;
-  EXPECT_THAT(Refusal(), HasSubstr("is for PostgreSQL"));
+  const Result r = Step(s_, asked_, kNow);
+  ASSERT_NE(Answered(r), nullptr);
+  EXPECT_THAT(Answered(r)->message, HasSubstr("is for PostgreSQL"));
+  EXPECT_FALSE(r.state.engine.close_source);
+}
+
+TEST_F(InMemorySource, ADemotionThatABusyServerRefusesIsNotRecorded) {
+  Demote();
+  asked_.dry_run = false;
+  EngineDone busy;
+  busy.detail = "a script runs";
+  const Result r = Finish(Ask().state, EngineOp::kCheckpoint, busy);
+  ASSERT_THAT(Decided(r), HasSubstr("handover.refused"));
+  EXPECT_THAT(Decided(r), Not(HasSubstr("source.term")));
+  EXPECT_FALSE(r.state.next_site.has_value());
 }
 
 TEST_F(InMemorySource, OnlyAPromotionThatCanBeRecordedClosesIt) {
