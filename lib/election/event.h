@@ -81,7 +81,7 @@ struct SourceReport {
   Site site;               // as that cluster's holder shows it
   uint64_t offset = 0;     // the end of its log
   bool streaming = false;  // the local database streams from it
-  std::string problem;     // for display: why it is unreachable or refusing
+  std::string problem;     // for display: why it is unreachable, refusing, or closed by mistake
 };
 
 // How the source's log and the local one compare.
@@ -94,10 +94,9 @@ struct SourceFindings {
   bool follows_us = false;    // the source streams from the local database
   int64_t last_write_ms = 0;  // Unix time of the last transaction here, for display; 0: unknown
   std::string obstacle;       // why the engine advises against changing this cluster's role
-  bool closable = false;  // the source accepts writes, and the engine could make it a replica of this cluster
+  bool closable = false;      // the source accepts writes, and the engine could make it our replica
   // A failed kFollowSource:
-  bool amnesic =
-      false;  // the source may have lost data by a restart, rather than its last writes by a failover
+  bool amnesic = false;   // the source may have lost data by a restart, not just last writes by a failover
   bool diverged = false;  // the source accepts writes, and only a rewind or a clone lets these data follow it
   uint64_t shared = 0;    // up to here both logs are known to be the same
   bool harmless = false;  // the local log after that holds no write of a client
