@@ -146,6 +146,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.kubernetes = ToKubernetes(m);
   c.volumes = ConvertVolumes(m);
   c.source = ConvertSource(m);
+  c.redis_source = ConvertRedisSource(m);
   c.tls = ToTls(m);
   c.upgrade_by_itself = m.upgrade().start() == v1::Upgrade::START_AUTO;
   c.http = ToHttp(m);

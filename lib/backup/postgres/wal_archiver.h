@@ -69,7 +69,7 @@ class WalArchiver {
     Duration idle_interval{};                        // of idle_watch.h
     const Clock* idle_clock = &BootClock();
     std::string former_system_id;  // of ArchiveInfo
-    bool from_fork = false;  // a new archive begins before the last promotion, if pg_wal still has that
+    bool from_fork = false;        // a new archive begins before the last promotion, if pg_wal still has that
   };
   WalArchiver(Options options, Primary* primary, store::ObjectStore* store)
       : options_(std::move(options)),
