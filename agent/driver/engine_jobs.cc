@@ -159,22 +159,26 @@ EngineRunner::Outcome EngineRunner::Execute(engine::Engine* engine, const Job& j
   return out;
 }
 
+static absl::Status TakeEnd(const absl::StatusOr<engine::LogEnd>& result, EngineDone* done) {
+  if (!result.ok()) {
+    done->to_replay = engine::LeftToReplay(result.status());
+    return result.status();
+  }
+  done->offset = result->offset;
+  done->timeline = result->timeline;
+  done->complete = result->complete;
+  done->term = result->term;
+  done->to_replay = result->to_replay;
+  return absl::OkStatus();
+}
+
 void EngineRunner::ExecuteOp(engine::Engine* engine, const Job& job, Outcome* out) {
   const election::EngineRequest& op = job.op;
   EngineDone& done = out->done;
   done.id = op.id;
   done.op = op.op;
-  const auto end = [&](absl::StatusOr<engine::LogEnd> result) {
-    out->status = result.status();
-    if (!result.ok()) {
-      done.to_replay = engine::LeftToReplay(result.status());
-      return;
-    }
-    done.offset = result->offset;
-    done.timeline = result->timeline;
-    done.complete = result->complete;
-    done.term = result->term;
-    done.to_replay = result->to_replay;
+  const auto end = [&](const absl::StatusOr<engine::LogEnd>& result) {
+    out->status = TakeEnd(result, &done);
   };
   const auto made = [&](absl::StatusOr<std::string> system_id) {
     out->status = system_id.status();
