@@ -18,7 +18,7 @@ namespace mainstay::ctl {
 namespace {
 
 namespace postgres = engine::postgres;
-using Finding = postgres::SourceFinding;
+using Finding = engine::SourceFinding;
 
 constexpr Duration kFirstAnswer = std::chrono::seconds(8);
 constexpr int64_t kSilentMs = 15 * 60'000;
@@ -32,7 +32,7 @@ class ArchiveCheck {
   void Add(Finding::Kind kind, const std::string& what, const std::string& remedy) {
     result_.all.push_back({kind, Printable(what), Printable(remedy)});
   }
-  postgres::SourceCheckResult Result() && {
+  engine::SourceCheckResult Result() && {
     std::stable_sort(result_.all.begin(), result_.all.end(),
                      [](const auto& a, const auto& b) { return a.kind < b.kind; });
     return std::move(result_);
@@ -45,7 +45,7 @@ class ArchiveCheck {
 
   const postgres::Options& options_;
   const MonoTime deadline_;
-  postgres::SourceCheckResult result_;
+  engine::SourceCheckResult result_;
 };
 
 void ArchiveCheck::Failed(const std::string& what, const absl::Status& why, const std::string& remedy) {
@@ -146,7 +146,7 @@ void ArchiveCheck::Run(const absl::StatusOr<int>& major) {
 
 }  // namespace
 
-postgres::SourceCheckResult CheckSourceArchive(const postgres::Options& options,
+engine::SourceCheckResult CheckSourceArchive(const postgres::Options& options,
                                                const absl::StatusOr<int>& major, bool archives,
                                                MonoTime deadline) {
   ArchiveCheck check(options, deadline);

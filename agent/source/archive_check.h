@@ -8,7 +8,7 @@
 namespace mainstay::ctl {
 
 // `major`: of the server here, or why that is not known. `archives`: backup.url is set.
-engine::postgres::SourceCheckResult CheckSourceArchive(const engine::postgres::Options& options,
+engine::SourceCheckResult CheckSourceArchive(const engine::postgres::Options& options,
                                                        const absl::StatusOr<int>& major, bool archives,
                                                        MonoTime deadline);
 

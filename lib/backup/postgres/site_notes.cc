@@ -61,7 +61,7 @@ absl::StatusOr<SiteNote> ParseSiteNote(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.archive, view.String("archive", 64));
   MAINSTAY_ASSIGN_OR_RETURN(out.behind, view.Uint("behind_bytes", INT64_MAX));
   MAINSTAY_ASSIGN_OR_RETURN(out.unix_ms, view.Int("unix_ms", 0, kFirstNoteNumber / 10));
-  if (!out.site.empty() && !engine::postgres::ParseSiteText(out.site))
+  if (!out.site.empty() && !engine::ParseSiteText(out.site))
     return view.Wrong("site", "a value of mainstay.site");
   if (!out.archive.empty() && !IsId(out.archive))
     return view.Wrong("archive", "a name such as 20261224t001500z_7f3a");
