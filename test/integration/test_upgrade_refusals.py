@@ -51,11 +51,6 @@ class Refusals(UpgradeCase):
         self.addCleanup(configure, None)
         self.assert_both_refuse('unrecognized configuration parameter "vacuum_defer_cleanup_age".*postgresql.parameters')
 
-    def test_a_collation_of_another_version(self):
-        self.sql("CREATE COLLATION german (provider = icu, locale = 'de'); CREATE TABLE words (word text COLLATE german PRIMARY KEY);"
-                 "UPDATE pg_collation SET collversion = '1.2' WHERE collname = 'german'", "DROP COLLATION german CASCADE")
-        self.assert_both_refuse("spoilt in app: the version of the collation german changes from 1.2 to .*same operating system")
-
     def test_a_logical_slot(self):
         self.sql("SELECT pg_create_logical_replication_slot('consumer', 'test_decoding')", "SELECT pg_drop_replication_slot('consumer')")
         self.assert_refused(self.c, because="slots consumer would be lost")
@@ -85,6 +80,12 @@ class Alone(UpgradeCase):
         c.bin_dir = c.old_bin
         m.start()
         c.wait_ready()
+
+    def test_a_collation_of_another_version(self):
+        c = self.cluster(1, old="17").begin()
+        c.primary().superuser("CREATE COLLATION german (provider = icu, locale = 'de'); CREATE TABLE words (word text COLLATE german PRIMARY KEY);"
+                              "UPDATE pg_collation SET collversion = '1.2' WHERE collname = 'german'", APP)
+        self.assert_refused(c, because="spoilt in app: the version of the collation german changes from 1.2 to .*same operating system")
 
     def test_no_room(self):
         if os.geteuid() != 0:
