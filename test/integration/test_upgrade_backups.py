@@ -20,6 +20,7 @@ class Member(ArchivingMember, UpgradeMember):
 
 class Cluster(ArchivingCluster, UpgradeCluster):
     MEMBER = Member
+    held = UpgradeCluster.held
 
     def listing(self):
         return json.loads(self.wait_primary().archive("backup", "list", "-o", "json").stdout)

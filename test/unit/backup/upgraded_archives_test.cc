@@ -29,8 +29,12 @@ class UpgradedArchivesTest : public ArchivesTest {
     Put(info.Folder() + "archive.json", ToJson(info));
     return info;
   }
+  void WholeBackup(const ArchiveInfo& archive, const std::string& ended, uint64_t start) {
+    const BackupInfo b = Backup(archive, ended, start, start + 10);
+    Put(b.Folder(archive) + PartName(b.streams[0], 1), std::string(b.stored_bytes(), 'x'));
+  }
   void Fill(const ArchiveInfo& archive, const std::string& from, const std::string& to) {
-    Backup(archive, from, archive.begin + 10, archive.begin + 20);
+    WholeBackup(archive, from, archive.begin + 10);
     Tail(archive, File(1, 3), 0, 100, to);
     WrittenAt(archive.Folder() + TailObject(File(1, 3), 0, 100, At(to)), to);
   }
@@ -74,7 +78,7 @@ TEST_F(UpgradedArchivesTest, WhatWasUndoneIsRestoredOnlyByItsTime) {
 TEST_F(UpgradedArchivesTest, TheFormerOneExpiresInItsTime) {
   EXPECT_EQ(LeftAt("09:00:00"), 2U) << "it has the only backup";
   Fill(upgraded_, "02:05:00", "06:00:00");
-  Backup(upgraded_, "04:50:00", upgraded_.begin + 30, upgraded_.begin + 40);
+  WholeBackup(upgraded_, "04:50:00", upgraded_.begin + 30);
   EXPECT_EQ(LeftAt("04:59:00"), 2U);
   EXPECT_EQ(Chosen("01:59:30"), old_.id);
   EXPECT_EQ(LeftAt("05:01:00"), 1U);

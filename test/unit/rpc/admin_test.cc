@@ -54,7 +54,7 @@ TEST(Admin, EveryVerbArrivesAsItself) {
     EXPECT_GT(commands.back().deadline, BootClock().Now());
   }
   std::lock_guard lock(a.mu);
-  EXPECT_EQ(a.calls.size(), 28u);  // before and after each
+  EXPECT_EQ(a.calls.size(), 36u);  // before and after each
   EXPECT_TRUE(a.calls[0].started);
   EXPECT_FALSE(a.calls[1].started);
   EXPECT_EQ(a.calls[0].method, "/mainstay.v1.Agent/Switchover");
