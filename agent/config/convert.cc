@@ -66,7 +66,7 @@ election::Settings ToSettings(const v1::AgentConfig& m) {
       e.takeover() == v1::Election::TAKEOVER_LEASE ? election::Takeover::kLease : election::Takeover::kQuorum;
   s.upgrade_hold = ToDuration(m.upgrade().hold());
   s.failsafe = e.failsafe();
-  s.has_source = !ConvertSource(m).addresses.empty();
+  s.has_source = ConvertSource(m).configured();
   s.bootstrap_resumes = s.has_source || !m.restore().cluster().empty();
   return s;
 }
@@ -146,6 +146,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.kubernetes = ToKubernetes(m);
   c.volumes = ConvertVolumes(m);
   c.source = ConvertSource(m);
+  c.redis_source = ConvertRedisSource(m);
   c.tls = ToTls(m);
   c.upgrade_by_itself = m.upgrade().start() == v1::Upgrade::START_AUTO;
   c.http = ToHttp(m);

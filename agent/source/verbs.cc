@@ -1,7 +1,6 @@
 #include "agent/source/verbs.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,17 +12,21 @@
 
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/private_shim.h"
+#include "agent/source/archive_check.h"
+#include "agent/source/redis.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/base/user.h"
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/source_check.h"
 #include "lib/engine/postgres/source_prepare.h"
+#include "lib/engine/postgres/wal/controldata.h"
 
 namespace mainstay::ctl {
 namespace {
 
 namespace postgres = engine::postgres;
-using Kind = postgres::SourceFinding::Kind;
+using Kind = engine::SourceFinding::Kind;
 
 constexpr char kAsDatabaseUser[] = "run this as the database's user, such as `sudo -u postgres mainstay ...`";
 
@@ -32,6 +35,7 @@ postgres::Options SourceVerbOptions(const agent::Config& config) {
   postgres::Options o;
   o.member = config.name;
   o.data_dir = p.data_dir;
+  o.wal_dir = p.wal_dir;
   o.password_file = p.password_file;
   o.password_source = p.password_source;
   o.superuser = p.superuser;
@@ -64,6 +68,10 @@ absl::StatusOr<postgres::Passwords> FuturePasswords(postgres::Options options, c
 }
 
 absl::Status Prepare(const postgres::Options& options, const Program& program) {
+  if (!options.source.storage.cluster.empty()) {
+    return absl::FailedPreconditionError(
+        "an archive needs no preparation; give this cluster the source's postgresql.password_file");
+  }
   MAINSTAY_ASSIGN_OR_RETURN(const postgres::Passwords passwords, FuturePasswords(options, program));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string sql, postgres::PrepareSourceSql(options, passwords));
   if (!(*program.out << sql << std::flush)) return absl::InternalError("the SQL could not be written");
@@ -122,17 +130,18 @@ class ShimForCheck {
   std::optional<shim::Client> client_;
 };
 
-bool HasPasswdEntry() {
-  passwd entry{};
-  passwd* found = nullptr;
-  char buffer[4096];
-  return getpwuid_r(geteuid(), &entry, buffer, sizeof buffer, &found) == 0 && found != nullptr;
+absl::StatusOr<int> MajorOf(shim::Client* shim, MonoTime deadline) {
+  shim::ToolRequest request;
+  request.tool = shim::Tool::kControldata;
+  request.args = {"--version"};
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result, shim->RunTool(request, nullptr, deadline));
+  return postgres::MajorOfVersionText(result.out);
 }
 
-int Report(const postgres::SourceCheckResult& result, const Program& program) {
+int Report(const engine::SourceCheckResult& result, const Program& program) {
   if (!result.server.empty()) *program.out << "source: " << result.server << "\n";
   int problems = 0, warnings = 0, unchecked = 0;
-  for (const postgres::SourceFinding& f : result.all) {
+  for (const engine::SourceFinding& f : result.all) {
     ++(f.kind == Kind::kProblem ? problems : f.kind == Kind::kWarning ? warnings : unchecked);
     *program.out << (f.kind == Kind::kProblem   ? "problem"
                      : f.kind == Kind::kWarning ? "warning"
@@ -147,17 +156,23 @@ int Report(const postgres::SourceCheckResult& result, const Program& program) {
 
 absl::StatusOr<int> Check(const agent::Config& config, const postgres::Options& options, Duration timeout,
                           const Program& program) {
-  if (options.source.addresses.empty())
-    return absl::InvalidArgumentError("the configuration names no source; set source.address");
+  if (!options.source.configured())
+    return absl::InvalidArgumentError(
+        "the configuration names no source; set source.address or source.cluster");
   // PostgreSQL's programs refuse root, and the agent could not remove what root leaves behind.
   if (geteuid() == 0) return absl::FailedPreconditionError(kAsDatabaseUser);
   MAINSTAY_RETURN_IF_ERROR(postgres::RefreshPasswords(options).status());
   ShimForCheck programs;
   const absl::StatusOr<shim::Client*> shim = programs.Open(config);
+  if (!options.source.storage.cluster.empty()) {
+    const MonoTime deadline = BootClock().Now() + timeout;
+    const absl::StatusOr<int> major = shim.ok() ? MajorOf(*shim, deadline) : shim.status();
+    return Report(CheckSourceArchive(options, major, !config.backup.url.empty(), deadline), program);
+  }
   const engine::Canceller canceller;
-  return Report(postgres::CheckSource(
-                    {options, options.settings, canceller, !HasPasswdEntry(), shim, programs.data_dir()},
-                    BootClock().Now() + timeout),
+  return Report(postgres::CheckSource({options, options.settings, canceller, UserName(geteuid()).empty(),
+                                       shim, programs.data_dir()},
+                                      BootClock().Now() + timeout),
                 program);
 }
 
@@ -167,9 +182,15 @@ int RunSourceVerb(const std::string& verb, const agent::Config& config, Duration
                   const Program& program) {
   const postgres::Options options = SourceVerbOptions(config);
   absl::StatusOr<int> code = kExitOk;
-  if (verb == "source check") {
+  const bool redis = config.engine->section == engine::kRedis.section;
+  if (verb == "source check" && redis) {
+    const absl::StatusOr<engine::SourceCheckResult> result = CheckRedisSource(config, timeout);
+    code = result.ok() ? absl::StatusOr<int>(Report(*result, program)) : result.status();
+  } else if (verb == "source check") {
     code = Check(config, options, timeout, program);
-  } else if (const absl::Status prepared = Prepare(options, program); !prepared.ok()) {
+  } else if (const absl::Status prepared =
+                 redis ? PrepareRedisSource(config, program) : Prepare(options, program);
+             !prepared.ok()) {
     code = prepared;
   }
   if (code.ok()) return *code;

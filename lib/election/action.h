@@ -52,6 +52,7 @@ struct EngineRequest {
   Site site;                  // what the holder's database shows to the other site
   bool discard = false;       // kFollowSource
   bool former_data = false;   // kFollow: the local data are from before a major upgrade, or its undoing
+  bool close_source = false;  // kAskSource: if the source is `closable`, close it first
 };
 
 struct SendFreeze {

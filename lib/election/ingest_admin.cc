@@ -42,9 +42,11 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
   if (e.kind == AdminKind::kRestore && s.view->site.following)
     return "this cluster follows a source: restore there, or promote this one first";
   if (e.kind == AdminKind::kDemote && !c.set().has_source)
-    return "there is no source to follow: set source.address on every member (PostgreSQL only)";
+    return "there is no source to follow: set source.address on every member";
   if (e.kind == AdminKind::kPromote && s.view->site == Site{})
     return "this cluster has never followed a source";
+  if (e.kind == AdminKind::kPromote && e.source_stopped && c.set().volatile_data)
+    return "--source-stopped is for PostgreSQL; leave the source running, or add --accept-loss instead";
   if (e.kind == AdminKind::kForget) {
     if (e.target == c.set().self.name) return "the primary cannot be forgotten: switch over first";
     if (s.view->FindMember(e.target) == nullptr) return "no member " + e.target;

@@ -74,6 +74,7 @@ class Standby(Case):
             "postgresql/users": {"shop": {"options": ["createdb"], "existingSecret": "shop.shop-db.credentials.postgresql.acid.zalan.do"},
                                  "readers": {"options": ["nologin"]}, "keeper": {"password": False}}})
         self.refused(converted, "spec.standby.s3_wal_path", "spec.standby.standby_primary_slot_name")
+        self.assertIn("not a Mainstay archive", " ".join(converted.report.split()))
         for words in ("copies its source", "Create the Secret shop-db-source-ca", "mainstay source prepare", "mainstay promote", "has at the source"):
             self.assertIn(words, converted.report)
         self.assertNotIn("new password", converted.report)
@@ -102,6 +103,7 @@ class Standby(Case):
                                 (self.cnpg("replica: {enabled: true, source: old}", "", "barmanObjectStore: {destinationPath: 's3://a'}"), "spec.replica")):
             self.assertNotIn("source", converted.values)
             self.assertNotIn("hunter2", converted.report)
+            self.assertIn("or a Mainstay archive", " ".join(converted.report.split()))
             self.refused(converted, path)
 
     def test_the_link_is_verified_unless_the_file_has_no_tls(self):
@@ -112,6 +114,21 @@ class Standby(Case):
                                            ("", "", {"tls": "verify-ca", "caSecret": "db-source-ca"})):
             converted = self.cnpg("replica: {enabled: true, source: old}", f"host: 'a,fd00::1', port: '6432', {parameters}", more)
             self.holds(converted, {"source": {"address": "a:6432,[fd00::1]:6432", **expected}})
+
+
+class ExternalMaster(Case):
+    def test_spotahome(self):
+        converted = convert(manifest("spotahome", "{auth: {secretPath: login}, bootstrapNode: {host: old.example.org, allowSentinels: true}}"))
+        self.holds(converted, {"source": {"address": "old.example.org:6379", "tls": "disable"}, "redis/users/default/existingSecret": "login"})
+        self.assertIn("copies its source", converted.report)
+        self.assertNotIn("source", convert(manifest("spotahome", "{bootstrapNode: {host: 'a:hunter2@b'}}")).values)
+
+    def test_bitnami(self):
+        values = "{fullnameOverride: db, sentinel: {enabled: false}, replica: {replicaCount: 2, externalMaster: {enabled: %s, host: old, port: 7000}}, %s}"
+        converted = convert(values % ("true", "tls: {enabled: true, existingSecret: tls}"), "--bitnami", "redis")
+        self.holds(converted, {"source": {"address": "old:7000", "tls": "verify-ca", "caSecret": "db-source-ca"},
+                               "redis/users/default/existingSecret": "db", "redis/users/default/existingSecretKey": "redis-password"})
+        self.assertNotIn("source", convert(values % ("false", ""), "--bitnami", "redis").values)
 
 
 class CloudNativePg(Case):

@@ -92,13 +92,15 @@ Secrets of its own; otherwise for the agent).
 {{/*
 Annotations of pods that reach the storage. The identity webhooks of EKS and Azure put their token into every container that is not named here,
 each with its own separator. Containers that the user adds are not named; the same key in podAnnotations wins, also when it is empty.
-Dict: root, container (the server's). JSON.
+Dict: root, container (the server's), initContainers (more of the chart's; optional). JSON.
 */}}
 {{- define "mainstay.backup.podAnnotations" -}}
 {{- $out := dict -}}
 {{- if (include "mainstay.backup" .root | fromJson).url -}}
+{{- $names := list "mainstay-shim" "prepare" -}}
+{{- range .initContainers }}{{- $names = append $names .name -}}{{- end -}}
 {{- range $key, $separator := dict "eks.amazonaws.com/skip-containers" "," "azure.workload.identity/skip-containers" ";" -}}
-{{- $_ := set $out $key (dig $key (join $separator (list "mainstay-shim" "prepare" $.container)) ($.root.Values.podAnnotations | default dict)) -}}
+{{- $_ := set $out $key (dig $key (join $separator (append $names $.container)) ($.root.Values.podAnnotations | default dict)) -}}
 {{- end -}}
 {{- end -}}
 {{- toJson $out -}}
@@ -112,12 +114,17 @@ of the node by plain HTTP. JSON.
 {{- $backup := include "mainstay.backup" . | fromJson -}}
 {{- $storage := list -}}
 {{- if and $backup.url (not $backup.existingClaim) -}}
-{{- $endpoint := regexFind "endpoint=[^&]+" $backup.url | replace "%3A" ":" | replace "%2F" "/" -}}
-{{- $port := regexFind ":[0-9]+(/|$)" $endpoint | regexFind "[0-9]+" | default (ternary "80" "443" (contains "=http://" $endpoint)) -}}
-{{- $ports := ternary (list $port "443" "80" | uniq) (list $port) (contains "login=" $backup.url) -}}
-{{- $storage = list (dict "ports" (include "mainstay.policy.ports" $ports | fromJsonArray)) -}}
+{{- $storage = include "mainstay.storage.egress" $backup.url | fromJsonArray -}}
 {{- end -}}
 {{- toJson (dict "storage" $storage "drill" (include "mainstay.backup.hasDrill" .)) -}}
+{{- end -}}
+
+{{/* The rules of egress to a storage. Takes its URL. JSON. */}}
+{{- define "mainstay.storage.egress" -}}
+{{- $endpoint := regexFind "endpoint=[^&]+" . | replace "%3A" ":" | replace "%2F" "/" -}}
+{{- $port := regexFind ":[0-9]+(/|$)" $endpoint | regexFind "[0-9]+" | default (ternary "80" "443" (contains "=http://" $endpoint)) -}}
+{{- $ports := ternary (list $port "443" "80" | uniq) (list $port) (contains "login=" .) -}}
+{{- toJson (list (dict "ports" (include "mainstay.policy.ports" $ports | fromJsonArray))) -}}
 {{- end -}}
 
 {{/* The keys has and defaults for mainstay.alerts, of an engine with a primary. JSON. */}}

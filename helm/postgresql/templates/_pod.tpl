@@ -5,10 +5,12 @@
 {{- $storage := include "mainstay.backup.access" (dict "root" .) | fromYaml -}}
 {{- $serverTls := include "postgresql.serverTlsSecret" . -}}
 {{- $sourceCa := (include "postgresql.source" . | fromJson).caSecret -}}
+{{- $sourceArchive := include "postgresql.source.access" . | fromYaml -}}
 {{- $sourceMount := dict "name" "source-ca" "mountPath" "/etc/mainstay/source" "readOnly" true -}}
 {{- $dataMount := include "postgresql.dataMount" . -}}
 {{- $walMount := include "postgresql.walMount" . -}}
 {{- $users := include "postgresql.users" . | fromJson -}}
+{{- $upgrade := include "postgresql.upgrade.pod" (dict "root" . "resources" .Values.resources "mounts" .Values.extraVolumeMounts) | fromJson -}}
 {{- $withPassword := dict -}}
 {{- range $name, $user := $users }}{{- if include "postgresql.hasPassword" $user }}{{- $_ := set $withPassword $name $user -}}{{- end -}}{{- end -}}
 initContainers:
@@ -44,6 +46,9 @@ initContainers:
   {{- with .Values.extraInitContainers }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
+  {{- with $upgrade.initContainers }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
   {{- $mounts := list
     (dict "name" "data" "mountPath" $dataMount)
     (dict "name" "socket" "mountPath" "/var/run/postgresql")
@@ -59,10 +64,10 @@ initContainers:
   {{- if $sourceCa }}
   {{- $mounts = append $mounts $sourceMount }}
   {{- end }}
-  {{- $mounts = concat $mounts $storage.mounts }}
+  {{- $mounts = concat $mounts $storage.mounts $sourceArchive.mounts }}
   {{- include "mainstay.agent.container" (dict "root" . "databasePort" 5432 "mounts" $mounts
-    "env" (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
-      (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass"))) | nindent 2 }}
+    "env" (concat (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
+      (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass")) $upgrade.agentEnv)) | nindent 2 }}
 containers:
   - name: postgres
     image: {{ include "postgresql.image" . }}
@@ -71,6 +76,9 @@ containers:
       {{- include "mainstay.shim.command" (dict "root" . "binDir" (include "postgresql.binDir" .) "dataDir" (include "postgresql.dataDir" .) "paths" (compact (list "/etc/mainstay/passwords" $walMount))) | nindent 6 }}
       {{- with include "postgresql.initOption" . }}
       - {{ quote . }}
+      {{- end }}
+      {{- range $upgrade.shimArgs }}
+      - {{ . }}
       {{- end }}
     {{- with include "mainstay.shim.environment" (dict "env" $p.env "envFrom" $p.envFrom) }}
     {{- . | nindent 4 }}
@@ -105,6 +113,9 @@ containers:
       {{- range include "postgresql.initVolumes" . | fromYamlArray }}
       - {name: {{ .name }}, mountPath: /etc/mainstay/{{ .name }}, readOnly: true}
       {{- end }}
+      {{- range $upgrade.mounts }}
+      - {{ toJson . }}
+      {{- end }}
       {{- with .Values.extraVolumeMounts }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
@@ -121,7 +132,7 @@ volumes:
   {{- if $withPassword }}
   {{- include "mainstay.usersVolume" (dict "root" . "users" $withPassword) | nindent 2 }}
   {{- end }}
-  {{- with $storage.volumes }}
+  {{- with concat $storage.volumes $sourceArchive.volumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
   {{- with $sourceCa }}
@@ -142,6 +153,9 @@ volumes:
     emptyDir: {medium: Memory{{ with .Values.shmSize }}, sizeLimit: {{ . }}{{ end }}}
   - name: tmp
     emptyDir: { {{- with .Values.tmpSize }}sizeLimit: {{ . }}{{ end -}} }
+  {{- range $upgrade.volumes }}
+  - {{ toJson . }}
+  {{- end }}
   {{- with .Values.extraVolumes }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

@@ -69,6 +69,7 @@ class WalArchiver {
     Duration idle_interval{};                        // of idle_watch.h
     const Clock* idle_clock = &BootClock();
     std::string former_system_id;  // of ArchiveInfo
+    bool from_fork = false;        // a new archive begins before the last promotion, if pg_wal still has that
   };
   WalArchiver(Options options, Primary* primary, store::ObjectStore* store)
       : options_(std::move(options)),
@@ -108,6 +109,7 @@ class WalArchiver {
   absl::StatusOr<bool> IsFromBeforeUpgrade(const std::string& id, MonoTime deadline);
   // Writes archive.json of a new archive.
   absl::StatusOr<ArchiveInfo> MakeInfo(const PrimaryFacts& facts, MonoTime deadline);
+  absl::Status ReachBackToFork(uint32_t timeline, ArchiveInfo* info);
   absl::Status ReadInfo(const PrimaryFacts& facts, const Slot& slot, MonoTime deadline);
   absl::Status CheckInfo(MonoTime deadline);
   // Handles a missing archive.json: waits for an unmounted volume, or ends the archive.

@@ -64,6 +64,8 @@ class Follower {
   // For Upgrader too: one member at a time, and with a backoff.
   absl::Status CloneInstead(Connection* session, Target target, const PrimaryInfo& facts,
                             const std::string& why, MonoTime deadline);
+  // Copies the source's archive. `lost`: what the present data have beyond the source's history.
+  absl::Status Restore(const Target& target, const WalFit& present, const Ancestry& lost, MonoTime deadline);
 
  private:
   // follower.cc

@@ -185,6 +185,8 @@ void ToProto(const SourceView& in, v1::SourceStatus* out) {
   out->set_state(ToProto(in.state));
   out->set_streaming(in.streaming);
   if (in.lag_bytes) out->set_lag_bytes(*in.lag_bytes);
+  out->set_archive(in.archive);
+  if (in.archived_ms != 0) *out->mutable_archived_until() = TimeUtil::MillisecondsToTimestamp(in.archived_ms);
 }
 
 void ToProto(const UpgradeView& in, MonoTime now, v1::UpgradeStatus* out) {
