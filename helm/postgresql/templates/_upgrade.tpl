@@ -24,8 +24,8 @@ The major upgrade. upgrade.from is the consent, and brings the former programs i
 {{- fail (printf "upgrade.from: %s is no image: write TAG, TAG@sha256:DIGEST, or either after REPOSITORY:" $from) -}}
 {{- end -}}
 {{- if not (or $.Values.image.tag $.Values.image.digest) }}{{- fail (printf "upgrade.from (%s) needs image.tag: set it to the new version" $from) -}}{{- end -}}
-{{- with ($.Values.source | default dict).address -}}
-{{- fail "upgrade.from cannot be used with source.address, because a cluster and its source must have the same version: promote this one and remove source.address, or remove upgrade.from" -}}
+{{- if include "postgresql.source" $ | fromJson -}}
+{{- fail "upgrade.from cannot be used with source.address or source.cluster, because a cluster and its source must have the same version: promote this one and remove that value, or remove upgrade.from" -}}
 {{- end -}}
 {{- $major := include "mainstay.major" (dict "tag" $tag "binDir" $u.fromBinDir) | regexFind "^[1-9][0-9]$" -}}
 {{- $wanted := include "postgresql.major" $ -}}
