@@ -2,6 +2,7 @@
 """Agent, shim or node die at each step of a major upgrade: one version serves afterwards, with every write."""
 import contextlib
 import fcntl
+import glob
 import os
 import pathlib
 import shutil
@@ -98,7 +99,7 @@ class Faults(UpgradeCase):
                 with self.upgrade_waits_at(c, "linked") as closed:
                     fcntl.flock(lock, fcntl.LOCK_EX)  # the commit waits until the shim can no longer swap
                     closed.unlink()
-                    c.wait("the upgraded data are complete", lambda: os.path.exists(primary.data_dir + ".upgrade/mainstay.upgraded"), 60, 0.02)
+                    c.wait("the upgraded data are complete", lambda: glob.glob(primary.data_dir + ".*/mainstay.upgraded"), 60, 0.02)
                     primary.pause_shim()
                     fcntl.flock(lock, fcntl.LOCK_UN)
                     c.wait("the commit", lambda: int(primary.status()["epoch"]) > epoch, 30, 0.02)
@@ -114,7 +115,7 @@ class Faults(UpgradeCase):
                 c = self.gated(2)
                 load, primary, inodes = self.writes(c), c.primary(), [m.inode() for m in c.members]
                 with self.upgrade_waits_at(c, "opening"):
-                    self.assertFalse(os.path.exists(primary.data_dir + ".former/global/pg_control"))
+                    self.assertEqual([os.path.basename(path) for path in glob.glob(primary.data_dir + ".*/global/pg_control*")], ["pg_control.old"])
                     kill_and_restart(primary, victim)
                 c.wait_major("18")
                 self.assert_nothing_lost(c, load)

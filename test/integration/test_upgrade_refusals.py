@@ -72,14 +72,19 @@ class Alone(UpgradeCase):
         c = self.cluster(1, overrides={"upgrade/start": "auto"}).begin(with_new_programs=False)
         (m,) = c.members
         m.stop()
+        own = sorted(f"{m.data_dir}.{name}" for name in ("former", "upgrade"))  # of a user's own attempt
+        for folder in own:
+            os.mkdir(folder)
+            c.own(folder)
         c.bin_dir = c.new_bin
         m.start()
         c.wait("the agent names both versions", lambda: m.logged("are from PostgreSQL 15, the binaries from 18"), 60)
         m.stop()
-        self.assertEqual((m.major(), m.leftovers()), ("15", []))
         c.bin_dir = c.old_bin
         m.start()
         c.wait_ready()
+        c.wait_probes([m])
+        self.assertEqual((m.major(), sorted(m.leftovers())), ("15", own))
 
     def test_a_collation_of_another_version(self):
         c = self.cluster(1, old="17").begin()

@@ -29,7 +29,7 @@ constexpr char kRehearsalSettings[] =
     "shared_buffers = 32MB\nhuge_pages = off\nfsync = off\nfull_page_writes = off\nmax_wal_size = 2GB\n"
     "checkpoint_timeout = 30s\n";
 
-// One attempt, in <data>.rehearsal.
+// One attempt, in <data>.mainstay.rehearsal.
 class RehearsalRun {
  public:
   RehearsalRun(const Options& options, shim::Client* shim, const Canceller& stop)

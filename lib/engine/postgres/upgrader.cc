@@ -66,7 +66,7 @@ absl::Status Upgrader::RunPgUpgrade(int major, MonoTime deadline) {
       dir_.Upgraded());
 }
 
-// Makes <data>.upgrade this member's, as for a clone.
+// Makes <data>.mainstay.upgrade this member's, as for a clone.
 absl::Status Upgrader::Finish(MonoTime deadline) {
   const std::string dir = dir_.Upgraded();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string wal, options_.wal_dir.empty()

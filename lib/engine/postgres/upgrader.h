@@ -1,5 +1,5 @@
 // A major upgrade of this member's data. The primary runs `pg_upgrade --link`; a standby links its own files by the
-// primary's kit (datadir/upgrade_kit.h). Both fill <data>.upgrade first, and leave the present data usable until the
+// primary's kit (datadir/upgrade_kit.h). Both fill <data>.mainstay.upgrade first, and leave the present data usable until the
 // swap. The election decides when that is (lib/election/rows_upgrade.cc).
 //
 // Thread rules: the engine's worker thread, except background().

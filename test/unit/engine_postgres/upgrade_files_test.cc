@@ -31,19 +31,19 @@ class UpgradeFiles : public testing::Test {
     }
     Put("a/data/base/5/100_fsm", "a map that only the primary has");
     Put("a/data/base/5/300", "unlogged rows");
-    Put("a/data.upgrade/PG_VERSION", "18\n");
-    Put("a/data.upgrade/global/pg_control", "upgraded");
-    Put("a/data.upgrade/base/6/300_init", "");
-    Put("a/data.upgrade/pg_wal/000000010000000000000003", wal_);
-    Put("a/data.upgrade/server.key", "the primary's own");
-    fs::create_directories(At("a/data.upgrade/pg_tblspc"));
-    fs::create_symlink(At("a/fast"), At("a/data.upgrade/pg_tblspc/77"));
+    Put("a/data.mainstay.upgrade/PG_VERSION", "18\n");
+    Put("a/data.mainstay.upgrade/global/pg_control", "upgraded");
+    Put("a/data.mainstay.upgrade/base/6/300_init", "");
+    Put("a/data.mainstay.upgrade/pg_wal/000000010000000000000003", wal_);
+    Put("a/data.mainstay.upgrade/server.key", "the primary's own");
+    fs::create_directories(At("a/data.mainstay.upgrade/pg_tblspc"));
+    fs::create_symlink(At("a/fast"), At("a/data.mainstay.upgrade/pg_tblspc/77"));
     for (const std::string file : {"100", "100_fsm", "300"})
-      fs::create_hard_link(At("a/data/base/5/" + file), At("a/data.upgrade/base/6/" + file));
+      fs::create_hard_link(At("a/data/base/5/" + file), At("a/data.mainstay.upgrade/base/6/" + file));
     fs::create_directories(At("a/fast/PG_18_1/6"));
     fs::create_hard_link(At("a/fast/PG_15_1/5/200"), At("a/fast/PG_18_1/6/200"));
-    ASSERT_TRUE(WriteKit({"1", "2", 100, 220}, At("a/data"), At("a/data.upgrade")).ok());
-    Put("b/data.upgrade/mainstay.kit", Get("a/data.upgrade/mainstay.kit"));
+    ASSERT_TRUE(WriteKit({"1", "2", 100, 220}, At("a/data"), At("a/data.mainstay.upgrade")).ok());
+    Put("b/data.mainstay.upgrade/mainstay.kit", Get("a/data.mainstay.upgrade/mainstay.kit"));
   }
   void TearDown() override { fs::remove_all(base_); }
 
@@ -53,7 +53,7 @@ class UpgradeFiles : public testing::Test {
     std::ofstream(At(path)) << text;
   }
   std::string Get(const std::string& path) const { return ReadFile(At(path), 8 << 20).value_or("missing"); }
-  absl::Status Apply() const { return ApplyKit(At("b/data"), At("b/data.upgrade")); }
+  absl::Status Apply() const { return ApplyKit(At("b/data"), At("b/data.mainstay.upgrade")); }
   DataDir Primary() const { return DataDir(At("a/data"), "a"); }
   static MonoTime Soon() { return BootClock().Now() + std::chrono::seconds(30); }
 
@@ -63,13 +63,13 @@ class UpgradeFiles : public testing::Test {
 
 TEST_F(UpgradeFiles, AStandbyLinksItsOwnTables) {
   ASSERT_EQ(Apply(), absl::OkStatus());
-  EXPECT_TRUE(fs::equivalent(At("b/data/base/5/100"), At("b/data.upgrade/base/6/100")));
-  EXPECT_EQ(Get("b/data.upgrade/pg_tblspc/77/PG_18_1/6/200"), "fast rows of b");
-  EXPECT_EQ(Get("b/data.upgrade/global/pg_control"), "upgraded");
-  EXPECT_EQ(Get("b/data.upgrade/base/6/300"), "missing");
-  EXPECT_EQ(Get("b/data.upgrade/server.key"), "missing");
-  EXPECT_TRUE(Get("b/data.upgrade/pg_wal/000000010000000000000003") == wal_);
-  const std::string kit = Get("b/data.upgrade/mainstay.kit");
+  EXPECT_TRUE(fs::equivalent(At("b/data/base/5/100"), At("b/data.mainstay.upgrade/base/6/100")));
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/pg_tblspc/77/PG_18_1/6/200"), "fast rows of b");
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/global/pg_control"), "upgraded");
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/base/6/300"), "missing");
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/server.key"), "missing");
+  EXPECT_TRUE(Get("b/data.mainstay.upgrade/pg_wal/000000010000000000000003") == wal_);
+  const std::string kit = Get("b/data.mainstay.upgrade/mainstay.kit");
   EXPECT_LT(kit.size(), wal_.size() / 8);
   EXPECT_EQ(kit.find("rows"), std::string::npos);
   EXPECT_EQ(ParseKitHeader(kit)->checkpoint, 100u);
@@ -81,20 +81,20 @@ TEST_F(UpgradeFiles, AMissingTableFails) {
 }
 
 TEST_F(UpgradeFiles, AChangedByteFails) {
-  std::string kit = Get("b/data.upgrade/mainstay.kit");
+  std::string kit = Get("b/data.mainstay.upgrade/mainstay.kit");
   kit[kit.find("checkpoint")] = 'C';
-  Put("b/data.upgrade/mainstay.kit", kit);
+  Put("b/data.mainstay.upgrade/mainstay.kit", kit);
   EXPECT_TRUE(absl::IsDataLoss(Apply()));
 }
 
 TEST_F(UpgradeFiles, AKitWithoutItsEndFails) {
-  const std::string kit = Get("b/data.upgrade/mainstay.kit");
-  Put("b/data.upgrade/mainstay.kit", kit.substr(0, kit.rfind("E ")));
+  const std::string kit = Get("b/data.mainstay.upgrade/mainstay.kit");
+  Put("b/data.mainstay.upgrade/mainstay.kit", kit.substr(0, kit.rfind("E ")));
   EXPECT_TRUE(absl::IsDataLoss(Apply()));
 }
 
 TEST_F(UpgradeFiles, APathCannotLeaveTheDirectory) {
-  Put("b/data.upgrade/mainstay.kit", "mainstay-kit 1 1 2 3 4\nD ../outside\n");
+  Put("b/data.mainstay.upgrade/mainstay.kit", "mainstay-kit 1 1 2 3 4\nD ../outside\n");
   EXPECT_TRUE(absl::IsDataLoss(Apply()));
   EXPECT_FALSE(fs::exists(At("b/outside")));
 }
@@ -119,12 +119,12 @@ TEST_F(UpgradeFiles, AnAbandonedUpgradeGoesWithItsPartOfTheTablespace) {
 TEST_F(UpgradeFiles, FormerDataCanNeverStartOrBeSwappedIn) {
   for (const char* marker : {kUpgradedFile, kLinkedFile}) Put(std::string("a/data") + marker, "");
   fs::rename(At("a/data"), At("a/aside"));
-  fs::rename(At("a/data.upgrade"), At("a/data"));
-  fs::rename(At("a/aside"), At("a/data.upgrade"));
+  fs::rename(At("a/data.mainstay.upgrade"), At("a/data"));
+  fs::rename(At("a/aside"), At("a/data.mainstay.upgrade"));
   EXPECT_EQ(UpgradedId(Primary()), "");
   ASSERT_TRUE(RetireFormer(Primary()).ok());
-  EXPECT_EQ(Get("a/data.former/global/pg_control"), "missing");
-  EXPECT_EQ(Get("a/data.former/PG_VERSION"), "15\n");
+  EXPECT_EQ(Get("a/data.mainstay.former/global/pg_control"), "missing");
+  EXPECT_EQ(Get("a/data.mainstay.former/PG_VERSION"), "15\n");
   ASSERT_TRUE(RemoveOtherMajor(Primary(), Primary().Former(), Soon()).ok());
   EXPECT_FALSE(fs::exists(At("a/fast/PG_15_1")));
   EXPECT_EQ(Get("a/data/pg_tblspc/77/PG_18_1/6/200"), "fast rows of a");
@@ -135,12 +135,13 @@ TEST_F(UpgradeFiles, TheUsersFilesAreCarriedOver) {
        {"postgresql.conf", "conf.d/more.conf", "postmaster.pid", "standby.signal", "mainstay.nonce"})
     Put(std::string("b/data/") + name, "b's");
   Put("b/data/postgresql.auto.conf", "work_mem = 1MB\n");
-  ASSERT_TRUE(CarryOwnFiles(At("b/data"), At("b/data.upgrade"), "fsync = off\n").ok());
-  EXPECT_EQ(Get("b/data.upgrade/postgresql.conf") + Get("b/data.upgrade/conf.d/more.conf"), "b'sb's");
-  EXPECT_EQ(Get("b/data.upgrade/postgresql.auto.conf"), "work_mem = 1MB\nfsync = off\n");
+  ASSERT_TRUE(CarryOwnFiles(At("b/data"), At("b/data.mainstay.upgrade"), "fsync = off\n").ok());
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/postgresql.conf") + Get("b/data.mainstay.upgrade/conf.d/more.conf"),
+            "b'sb's");
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/postgresql.auto.conf"), "work_mem = 1MB\nfsync = off\n");
   EXPECT_EQ(Get("b/data/postgresql.auto.conf"), "work_mem = 1MB\n");
   for (const char* name : {"postmaster.pid", "standby.signal", "mainstay.nonce", "PG_VERSION", "base"})
-    EXPECT_FALSE(fs::exists(At(std::string("b/data.upgrade/") + name))) << name;
+    EXPECT_FALSE(fs::exists(At(std::string("b/data.mainstay.upgrade/") + name))) << name;
 }
 
 }  // namespace

@@ -43,9 +43,10 @@ class DataDir {
   const std::string& path() const { return path_; }
   std::string New() const { return path_ + ".new"; }
   std::string Earlier() const { return path_ + ".earlier"; }
-  std::string Rehearsal() const { return path_ + ".rehearsal"; }  // these three: upgrade_files.h
-  std::string Upgraded() const { return path_ + ".upgrade"; }
-  std::string Former() const { return path_ + ".former"; }
+  // upgrade_files.h. They are removed unasked, so they have names that no user would choose.
+  std::string Rehearsal() const { return path_ + ".mainstay.rehearsal"; }
+  std::string Upgraded() const { return path_ + ".mainstay.upgrade"; }
+  std::string Former() const { return path_ + ".mainstay.former"; }
   std::string Removed() const { return path_ + ".removed"; }
   std::string MemoryPath() const { return path_ + ".mainstay.json"; }
   std::string LockPath() const { return path_ + ".mainstay.lock"; }

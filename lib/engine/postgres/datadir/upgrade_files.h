@@ -1,8 +1,8 @@
 // The files of a major upgrade, beside the data directory:
 //
-//   <data>.rehearsal    a new cluster into which the schema is restored; removed afterwards
-//   <data>.upgrade      upgraded data that share their tables' files with <data>; complete with mainstay.upgraded
-//   <data>.former       the data from before the swap. They are spoilt, so they have no pg_control.
+//   <data>.mainstay.rehearsal    a new cluster into which the schema is restored; removed afterwards
+//   <data>.mainstay.upgrade      upgraded data that share their tables' files with <data>; complete with mainstay.upgraded
+//   <data>.mainstay.former       the data from before the swap. They are spoilt, so they have no pg_control.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_UPGRADE_FILES_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_UPGRADE_FILES_H_
 
@@ -32,13 +32,13 @@ absl::Status CheckTablespacesFree(const DataDir& dir, int major);
 // Moves pg_wal of `data_dir` into `folder`, and links to it.
 absl::Status MoveWal(const std::string& data_dir, const std::string& folder);
 
-// The system identifier of complete data in <data>.upgrade; "" if there are none.
+// The system identifier of complete data in <data>.mainstay.upgrade; "" if there are none.
 std::string UpgradedId(const DataDir& dir);
 // Undoes how pg_upgrade disables the data that it links to. Call only while it does not run.
 absl::Status EnableAgain(const DataDir& dir);
-// Disables the data that a swap has replaced by their upgraded ones, and names them <data>.former.
+// Disables the data that a swap has replaced by their upgraded ones, and names them <data>.mainstay.former.
 absl::Status RetireFormer(const DataDir& dir);
-// Removes <data>.upgrade or <data>.former, with their WAL and their part of the tablespaces' folders.
+// Removes <data>.mainstay.upgrade or <data>.mainstay.former, with their WAL and their part of the tablespaces' folders.
 // DeadlineExceeded: call again.
 absl::Status RemoveOtherMajor(const DataDir& dir, const std::string& other, MonoTime deadline);
 
