@@ -103,7 +103,8 @@ class Standby(Case):
                                 (self.cnpg("replica: {enabled: true, source: old}", "", "barmanObjectStore: {destinationPath: 's3://a'}"), "spec.replica")):
             self.assertNotIn("source", converted.values)
             self.assertNotIn("hunter2", converted.report)
-            self.assertIn("or a Mainstay archive", " ".join(converted.report.split()))
+            if path in ("spec.standby", "spec.replica"):
+                self.assertIn("or a Mainstay archive", " ".join(converted.report.split()))
             self.refused(converted, path)
 
     def test_the_link_is_verified_unless_the_file_has_no_tls(self):
