@@ -25,9 +25,9 @@
   X(Promote, PromoteRequest)               \
   X(Demote, DemoteRequest)                 \
   X(Upgrade, UpgradeRequest)               \
-  X(CheckUpgrade, UpgradeRequest)          \
+  X(CheckUpgrade, CheckUpgradeRequest)     \
   X(UndoUpgrade, UndoUpgradeRequest)       \
-  X(FinishUpgrade, UpgradeRequest)         \
+  X(FinishUpgrade, FinishUpgradeRequest)   \
   X(Broker, BrokerRequest)                 \
   X(Backup, MakeBackupRequest)             \
   X(PrepareRestore, PrepareRestoreRequest) \
@@ -35,23 +35,23 @@
   X(EndBackupJob, EndBackupJobRequest)
 
 // Those that a coordinator runs as a plan: X(the agent's method, that of coordinator.proto, its request).
-#define MAINSTAY_COORDINATOR_VERBS(X)                        \
-  X(Switchover, Switchover, CoordinatorSwitchoverRequest)    \
-  X(Failover, Failover, CoordinatorFailoverRequest)          \
-  X(Pause, Pause, CoordinatorPauseRequest)                   \
-  X(Resume, Resume, CoordinatorResumeRequest)                \
-  X(Restart, Restart, CoordinatorRestartRequest)             \
-  X(Reload, Reload, CoordinatorReloadRequest)                \
-  X(Reinit, Reinitialize, ReinitializeRequest)               \
-  X(Fence, Fence, CoordinatorFenceRequest)                   \
-  X(Unfence, Unfence, CoordinatorUnfenceRequest)             \
-  X(Promote, Promote, CoordinatorPromoteRequest)             \
-  X(Demote, Demote, CoordinatorDemoteRequest)                \
-  X(Upgrade, Upgrade, CoordinatorUpgradeRequest)             \
-  X(CheckUpgrade, CheckUpgrade, CoordinatorUpgradeRequest)   \
-  X(UndoUpgrade, UndoUpgrade, CoordinatorUndoUpgradeRequest) \
-  X(FinishUpgrade, FinishUpgrade, CoordinatorUpgradeRequest) \
-  X(Backup, Backup, BackupRequest)                           \
+#define MAINSTAY_COORDINATOR_VERBS(X)                              \
+  X(Switchover, Switchover, CoordinatorSwitchoverRequest)          \
+  X(Failover, Failover, CoordinatorFailoverRequest)                \
+  X(Pause, Pause, CoordinatorPauseRequest)                         \
+  X(Resume, Resume, CoordinatorResumeRequest)                      \
+  X(Restart, Restart, CoordinatorRestartRequest)                   \
+  X(Reload, Reload, CoordinatorReloadRequest)                      \
+  X(Reinit, Reinitialize, ReinitializeRequest)                     \
+  X(Fence, Fence, CoordinatorFenceRequest)                         \
+  X(Unfence, Unfence, CoordinatorUnfenceRequest)                   \
+  X(Promote, Promote, CoordinatorPromoteRequest)                   \
+  X(Demote, Demote, CoordinatorDemoteRequest)                      \
+  X(Upgrade, Upgrade, CoordinatorUpgradeRequest)                   \
+  X(CheckUpgrade, CheckUpgrade, CoordinatorCheckUpgradeRequest)    \
+  X(UndoUpgrade, UndoUpgrade, CoordinatorUndoUpgradeRequest)       \
+  X(FinishUpgrade, FinishUpgrade, CoordinatorFinishUpgradeRequest) \
+  X(Backup, Backup, BackupRequest)                                 \
   X(PrepareRestore, Restore, RestoreRequest)
 
 namespace mainstay::rpc {

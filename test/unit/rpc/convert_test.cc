@@ -27,6 +27,7 @@ election::PeerReport Report() {
   r.position = {.lineage = 4, .offset = UINT64_MAX, .timeline = 3};
   r.to_replay = 9;
   r.site_since = 3;
+  r.programs = {15, 18};
   r.record_age = std::chrono::milliseconds(1500);
   r.stream_age = std::chrono::milliseconds(20);
   return r;
@@ -122,11 +123,11 @@ auto Fields(const election::Member& m) {
 }
 auto Fields(const election::PeerReport& r) {
   const auto& [name, self, record_epoch, promised, leads, db_running, empty, system_id, position, to_replay,
-               can_vote, record_age, stream_age, lock_changed, take, node_silent, site_since] = r;
-  return std::tuple_cat(
-      Fields(self), Fields(position),
-      std::tie(name, record_epoch, promised, leads, db_running, empty, system_id, to_replay, can_vote,
-               record_age, stream_age, lock_changed, take, node_silent, site_since));
+               can_vote, record_age, stream_age, lock_changed, take, node_silent, site_since, programs] = r;
+  return std::tuple_cat(Fields(self), Fields(position),
+                        std::tie(name, record_epoch, promised, leads, db_running, empty, system_id, to_replay,
+                                 can_vote, record_age, stream_age, lock_changed, take, node_silent,
+                                 site_since, programs.previous, programs.next));
 }
 auto Fields(const election::FreezeAsked& a) {
   const auto& [ask, from, epoch, cause] = a;
