@@ -21,6 +21,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckRecovered());
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());  // before its files are changed
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
+    upgrader_.KeepWalIfUndone(memory, deadline);
     board_.SetActivity("starting: replaying until the data are consistent");
     const absl::Status started = postmaster_.StartDetached(Postmaster::ClosedFrom(deadline));
     board_.SetActivity("");

@@ -29,6 +29,8 @@ class Upgrader {
   absl::StatusOr<std::string> Upgrade(MonoTime deadline);
   absl::Status Swap(MonoTime deadline);
   absl::Status Follow(const election::EngineRequest& op, MonoTime deadline);
+  // For stopped data. Once they have run as a standby, nothing shows that the end of the archive is theirs to store.
+  void KeepWalIfUndone(const election::PersistentState& memory, MonoTime deadline);
   UpgradeBackground& background() { return background_; }
 
   // Call before the present data open or follow: upgraded ones would go stale.

@@ -117,6 +117,18 @@ absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, M
   return Swap(deadline);
 }
 
+void Upgrader::KeepWalIfUndone(const election::PersistentState& memory, MonoTime deadline) {
+  using Step = election::Upgrade::Step;
+  const election::Upgrade& u = memory.upgrade;
+  const bool discarded =
+      u.step == Step::kUndoing || (u.step == Step::kUndone && dir_.SystemId().value_or("") == u.former_id);
+  if (!options_.keep_last_wal || !discarded) return;
+  // An administrator has given these writes up, and the cluster needs this member.
+  if (const absl::Status kept = options_.keep_last_wal(deadline); !kept.ok())
+    Log(LogLevel::kWarn, "postgres", "the last writes before the undoing cannot be restored",
+        {{"error", kept}});
+}
+
 absl::Status Upgrader::Follow(const election::EngineRequest& op, MonoTime deadline) {
   const Target target{op.leader, op.epoch, op.memory.cluster_id};
   if (dir_.Empty() || dir_.SystemId().value_or("") == target.cluster_id)  // the last probe is out of date
@@ -132,12 +144,7 @@ absl::Status Upgrader::Follow(const election::EngineRequest& op, MonoTime deadli
   if (MayPass(linked) || dir_.SystemId().value_or("") == target.cluster_id) return linked;
   MAINSTAY_RETURN_IF_ERROR(GiveUp(deadline));
   MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Upgraded(), deadline));
-  if (options_.keep_last_wal && op.memory.upgrade.step == election::Upgrade::Step::kUndone) {
-    // An administrator has given these writes up, and the cluster needs this member.
-    if (const absl::Status kept = options_.keep_last_wal(deadline); !kept.ok())
-      Log(LogLevel::kWarn, "postgres", "the last writes before the undoing cannot be restored",
-          {{"error", kept}});
-  }
+  KeepWalIfUndone(op.memory, deadline);
   return follower_.CloneInstead(session.get(), target, facts,
                                 absl::StrCat("its data have another major version: ", linked.message()),
                                 deadline);
