@@ -62,7 +62,7 @@ class Rendered(Case):
         for more, words in (({"image.tag": ""}, "needs image.tag"), ({"upgrade.from": "18.1"}, "is PostgreSQL 18"), ({"image.binDir": DEBIAN}, "the new image has 15"),
                             ({"upgrade.from": "example.org/pg"}, "is no image"), ({"upgrade.from": "15@sha256:abc"}, "is no image"), ({"upgrade.from": "1 5"}, "is no image"),
                             ({"upgrade.start": "now"}, "start"), ({"source.address": "old:5432", "source.tls": "disable"}, "must have the same version"),
-                            ({"source.cluster": "east", "source.url": "s3://b/x?login=pod-identity"}, "must have the same version")):
+                            ({"source.cluster": "east", "source.url": "s3://b/x", "source.existingSecret": "keys"}, "must have the same version")):
             self.assertIn(words, self.helm.refusal(*sets({**UP, **more})))
 
 
