@@ -126,6 +126,9 @@ absl::Status Drill::AwaitShim() {
 }
 
 absl::Status Drill::CheckVersion(int wanted) {
+  // Until a major upgrade has made a backup, the shim runs the former programs on the restored data.
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(Until(kAnswerPatience)));
+  if (state.previous_major != 0 && state.previous_major == wanted) return absl::OkStatus();
   shim::ToolRequest request;
   request.tool = shim::Tool::kControldata;
   request.args = {"-V"};
