@@ -150,7 +150,13 @@ absl::Status CheckServer(const Upgrade& upgrade, const Installed& installed) {
     // A rollback may take back a change that updateStrategy.allowMajorChange forced.
     const bool upgrades =
         versions.recorded_data != 0 || !have.from.empty() || !upgrade.in_place->from.empty();
-    if (upgrades || !upgrade.major.empty()) return CheckMajor(upgrade.name, *upgrade.in_place, versions);
+    absl::Status fits = CheckMajor(upgrade.name, *upgrade.in_place, versions);
+    if (fits.ok() || !upgrade.major.empty()) return fits;
+    if (!upgrades) return absl::OkStatus();
+    return absl::FailedPreconditionError(
+        absl::StrCat(fits.message(),
+                     ". If `helm history` now shows this rollback as pending, roll back to the revision that "
+                     "is deployed: until then Helm refuses upgrades"));
   }
   const std::string major = MajorOf(have);
   constexpr char kHow[] =

@@ -147,6 +147,7 @@ class Upgrade(unittest.TestCase):
         w.wait(f"pg-r without {held}", lambda: self.readers() == set(w.pods()) - {held} and len(self.readers()) == 2)
         self.refused("mainstay upgrade --finish", self.set, "upgrade.from=")
         self.refused("mainstay upgrade --undo", self.helm, "rollback", "1")
+        self.helm("rollback", "2")  # ends pending-rollback
         self.backed_up(2)
         self.drill_and_test()
         self.assertEqual(self.alarming(), [])

@@ -212,8 +212,9 @@ class Rollback(Steps):
         self.run_helm(self.helm, "upgrade", "pg", CHART, *test_gitops.values(CHART, UP))
         self.assertEqual([rollback(1), rollback(2)], ["15", "18"])
         self.record("done", held="pg-2")
-        self.assertIn("unless you first run `mainstay upgrade --undo", rollback(1))
-        self.assertEqual(self.installed("postgres")[0], "18")
+        self.assertRegex(rollback(1), "unless you first run `mainstay upgrade --undo.* roll back to the revision that is deployed")
+        self.assertEqual([self.installed("postgres")[0], rollback(4)], ["18", "18"])
+        self.run_helm(self.helm, "upgrade", "pg", CHART, *test_gitops.values(CHART, UP))
         self.record("undone")
         self.assertEqual(rollback(1), "15")
 
