@@ -62,7 +62,7 @@ class Rendered(Case):
         for more, words in (({"image.tag": ""}, "needs image.tag"), ({"upgrade.from": "18.1"}, "is PostgreSQL 18"), ({"image.binDir": DEBIAN}, "the new image has 15"),
                             ({"upgrade.from": "example.org/pg"}, "is no image"), ({"upgrade.from": "15@sha256:abc"}, "is no image"), ({"upgrade.from": "1 5"}, "is no image"),
                             ({"upgrade.start": "now"}, "start"), ({"source.address": "old:5432", "source.tls": "disable"}, "must have the same version"),
-                            ({"source.cluster": "east", "source.url": "s3://b/x?login=pod-identity"}, "must have the same version")):
+                            ({"source.cluster": "east", "source.url": "s3://b/x", "source.existingSecret": "keys"}, "must have the same version")):
             self.assertIn(words, self.helm.refusal(*sets({**UP, **more})))
 
 
@@ -212,8 +212,9 @@ class Rollback(Steps):
         self.run_helm(self.helm, "upgrade", "pg", CHART, *test_gitops.values(CHART, UP))
         self.assertEqual([rollback(1), rollback(2)], ["15", "18"])
         self.record("done", held="pg-2")
-        self.assertIn("unless you first run `mainstay upgrade --undo", rollback(1))
-        self.assertEqual(self.installed("postgres")[0], "18")
+        self.assertRegex(rollback(1), "unless you first run `mainstay upgrade --undo.* roll back to the revision that is deployed")
+        self.assertEqual([self.installed("postgres")[0], rollback(4)], ["18", "18"])
+        self.run_helm(self.helm, "upgrade", "pg", CHART, *test_gitops.values(CHART, UP))
         self.record("undone")
         self.assertEqual(rollback(1), "15")
 
