@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "agent/driver/driver.h"
 #include "lib/engine/description.h"
 
@@ -77,8 +78,9 @@ void Driver::UpgradeRehearsed(const std::string& id, bool passed, const std::str
   due_upgrade_.Refused(parts_.loop->Now());
   notes.again_at = due_upgrade_.not_before();
   if (!passed && notes.refusal != before) {
-    journal_.Note("upgrade_refused", refusal, EpochNow());
-    parts_.publisher->Warn("UpgradeRefused", refusal);
+    const std::string line = absl::StrReplaceAll(refusal, {{"\n", " "}});
+    journal_.Note("upgrade_refused", line, EpochNow());
+    parts_.publisher->Warn("UpgradeRefused", line);
   }
   admin_.Answer(id, election::AdminStatus::kRefused, std::move(refusal));
 }

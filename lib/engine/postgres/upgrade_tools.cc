@@ -54,7 +54,8 @@ void GatherEvidence(const std::string& dir, int depth, std::vector<std::string>*
           // To learn whether the former server runs, pg_upgrade tries to start it.
           if (at == absl::string_view::npos || absl::StrContains(line, "\"postmaster.pid\"")) continue;
           const std::string error(line.substr(line.find(":  ", at) + 3));
-          if (std::find(out->begin(), out->end(), error) == out->end()) out->push_back(error);
+          const auto has = [&](const std::string& known) { return absl::StrContains(known, error); };
+          if (std::none_of(out->begin(), out->end(), has)) out->push_back(error);
         }
       }
     } else if (depth > 0 || name == "pg_upgrade_output.d") {
@@ -65,8 +66,10 @@ void GatherEvidence(const std::string& dir, int depth, std::vector<std::string>*
 
 // The paragraph that follows the step which failed, up to where it points to a file.
 std::string WhatPgUpgradeSays(absl::string_view out) {
-  const size_t last_ok = out.rfind("  ok\n");
-  if (last_ok != absl::string_view::npos) out.remove_prefix(last_ok + 5);
+  for (const absl::string_view verdict : {"  ok\n", " fatal\n"}) {
+    if (const size_t at = out.rfind(verdict); at != absl::string_view::npos)
+      out.remove_prefix(at + verdict.size());
+  }
   std::string text = OneLine(out);
   for (const char* pointer : {" A list of", " Consult the last", " Failure, exiting"})
     text.resize(std::min(text.size(), text.find(pointer)));

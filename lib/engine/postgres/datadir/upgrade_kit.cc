@@ -177,6 +177,8 @@ class KitApplier : public KitVisitor {
   }
 
   absl::Status File(const std::string& path, uint64_t size) override {
+    // Only a hint: Sync then finds the file written, instead of waiting for each in turn.
+    if (file_.valid()) sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
     file_path_ = Made(path);
     file_.reset(open(file_path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (!file_.valid()) return ErrnoStatus(errno, "creating", file_path_);
