@@ -81,7 +81,8 @@ TEST_F(Following, IsHealthyWithoutAPrimary) {
 TEST_F(Following, JsonHasTheLeadersViewOfTheSource) {
   const Json json = Json::parse(Ask({"status", "-o", "json"}).out);
   EXPECT_EQ(json["source"], Json::parse(R"({"address": "old:5432", "following": true, "handed_over": false,
-                                            "state": "writable", "streaming": true, "lag_bytes": 4096})"));
+                                            "state": "writable", "streaming": true, "lag_bytes": 4096,
+                                            "archive": false})"));
   EXPECT_EQ(json["members"][0]["role"], "standby_leader");
   EXPECT_FALSE(json["members"][1]["status"]["source"].contains("lag_bytes"));
 }
