@@ -49,8 +49,9 @@ class UpgradeBackups(UpgradeCase):
         self.addCleanup(c.close)
         if os.environ.get("MAINSTAY_KEEP"):
             self.addCleanup(c.keep)
-        (c.add_gates() if gates else c).begin()
-        c.await_backups(1)
+        (c.add_gates() if gates else c).begin(with_new_programs=False)
+        c.await_backups(1)  # a switchover in the cluster's first moments may begin a second archive
+        c.roll()
         c.wait_green()
         return c
 
