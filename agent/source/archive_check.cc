@@ -147,8 +147,8 @@ void ArchiveCheck::Run(const absl::StatusOr<int>& major) {
 }  // namespace
 
 engine::SourceCheckResult CheckSourceArchive(const postgres::Options& options,
-                                               const absl::StatusOr<int>& major, bool archives,
-                                               MonoTime deadline) {
+                                             const absl::StatusOr<int>& major, bool archives,
+                                             MonoTime deadline) {
   ArchiveCheck check(options, deadline);
   if (const absl::Status passwords = postgres::LoadPasswords(options).status(); !passwords.ok()) {
     check.Add(Finding::Kind::kProblem,

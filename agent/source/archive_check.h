@@ -9,8 +9,8 @@ namespace mainstay::ctl {
 
 // `major`: of the server here, or why that is not known. `archives`: backup.url is set.
 engine::SourceCheckResult CheckSourceArchive(const engine::postgres::Options& options,
-                                                       const absl::StatusOr<int>& major, bool archives,
-                                                       MonoTime deadline);
+                                             const absl::StatusOr<int>& major, bool archives,
+                                             MonoTime deadline);
 
 }  // namespace mainstay::ctl
 

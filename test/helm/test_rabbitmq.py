@@ -276,6 +276,7 @@ class Shared(unittest.TestCase):
             with open(os.path.join(chart, "values.yaml"), encoding="utf-8") as f, open(os.path.join(chart, "values.schema.json"), encoding="utf-8") as g:
                 return yaml.safe_load(f), json.load(g)
         (one, schema), (other, their) = load(REDIS), load(RABBITMQ)
+        del one["networkPolicy"]["source"], schema["properties"]["networkPolicy"]["properties"]["source"]  # RabbitMQ follows none
         for key in sorted(set(one) & set(other) - {"mainstay", "service", "ipFamily", "backup", "restore"}):
             with self.subTest(key=key):
                 self.assertEqual(schema["properties"][key], their["properties"][key])

@@ -89,7 +89,7 @@ class RedisSite(RedisCluster):
     """A cluster that can be given a source. With `tls` its servers have a port for TLS, and it verifies the source."""
     engine = "valkey" if VALKEY else "redis"
     source_verb, holder, wait_following, ask = Site.source_verb, Site.holder, Site.wait_following, Site.ask
-    warnings, wait_warning, wait_green = Site.warnings, Site.wait_warning, Site.wait_green
+    warnings, wait_warning, wait_green, local_verb = Site.warnings, Site.wait_warning, Site.wait_green, Site.local_verb
 
     def __init__(self, n=2, name="new", tls=False, authority=None, **options):
         super().__init__(n, **{"profile": "fast", "name": name, **options})

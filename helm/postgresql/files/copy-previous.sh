@@ -35,9 +35,9 @@ found=$("$bin/postgres" -V | sed 's/^[^)]*) \([0-9]*\).*/\1/')
 [ -n "$found" ] || refuse "$bin/postgres does not run in its own image: name the image that the cluster ran"
 [ "$found" = "${major:-$found}" ] || refuse "$bin of that image has PostgreSQL $found, not $major: correct the value, or set upgrade.fromBinDir"
 configured() { "$bin/pg_config" "$1" 2>/dev/null || echo /nonexistent; }
-share=$(first_with postgres.bki "$(configured --sharedir)" "$bin/../share/postgresql" "$bin/../share" "/usr/share/postgresql/$found") ||
+share=$(first_with postgres.bki "$(configured --sharedir)" "${bin%/*}/share/postgresql" "${bin%/*}/share" "/usr/share/postgresql/$found") ||
   refuse "found no postgres.bki that belongs to $bin: name an image that has pg_config there"
-modules=$(first_with plpgsql.so "$(configured --pkglibdir)" "$bin/../lib/postgresql" "$bin/../lib") ||
+modules=$(first_with plpgsql.so "$(configured --pkglibdir)" "${bin%/*}/lib/postgresql" "${bin%/*}/lib") ||
   refuse "found no plpgsql.so that belongs to $bin: name an image that has pg_config there"
 
 # The server finds these two relative to itself, so they keep their paths below root. JIT is left out: LLVM is larger than all the rest.
@@ -109,7 +109,7 @@ for name in $programs; do
   for other in postgres pg_dump pg_waldump; do
     [ "$other" = "$name" ] || ln -s "$to/bin/$other" "$dir/$other"
   done
-  ln -s ../lib/loader "$to/loader/$name"
+  ln -s "$to/lib/loader" "$to/loader/$name"
   printf '#!/bin/sh\nexport %s\nexec %s --library-path %s %s "$@"\n' "$variables" "$to/loader/$name" "$to/lib" "$dir/$name" >"$to/bin/$name"
   chmod 755 "$to/bin/$name"
 done

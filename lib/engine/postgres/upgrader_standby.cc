@@ -118,14 +118,14 @@ absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, M
 }
 
 void Upgrader::KeepWalIfUndone(const election::PersistentState& memory, MonoTime deadline) {
-  using Step = election::Upgrade::Step;
   const election::Upgrade& u = memory.upgrade;
-  const bool discarded =
-      u.step == Step::kUndoing || (u.step == Step::kUndone && dir_.SystemId().value_or("") == u.former_id);
-  if (!options_.keep_last_wal || !discarded) return;
-  // An administrator has given these writes up, and the cluster needs this member.
+  // The freeze may come before this member has heard that its own release of the lock was written.
+  const bool at_stake = !u.held.empty() || (u.step == election::Upgrade::Step::kUndone &&
+                                            dir_.SystemId().value_or("") == u.former_id);
+  if (!options_.keep_last_wal || !at_stake) return;
+  // Only writes that an administrator gives up depend on it, and the cluster needs this member.
   if (const absl::Status kept = options_.keep_last_wal(deadline); !kept.ok())
-    Log(LogLevel::kWarn, "postgres", "the last writes before the undoing cannot be restored",
+    Log(LogLevel::kWarn, "postgres", "if the upgrade is undone, its last writes cannot be restored",
         {{"error", kept}});
 }
 
