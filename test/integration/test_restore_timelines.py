@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 """Restores that go back beyond a switchover or a DROP DATABASE, and the cluster that comes of them: docs/RESTORE.md."""
+import datetime
 import glob
 import os
 import pathlib
+import re
+import subprocess
 
 from archive_case import ArchivingCluster, RestoredServer
 from base import BOUND, ClusterCase, main, say
+from harness import PG_BIN
 
 
 def history(member):
@@ -13,6 +17,18 @@ def history(member):
     path = pathlib.Path(max(glob.glob(os.path.join(member.data_dir, "pg_wal", "*.history"))))
     lines = [line.split("\t") for line in path.read_text().splitlines() if line]
     return path, [(int(fields[0]), fields[1]) for fields in lines]
+
+
+def drop_database(primary, name):
+    """Returns a time after which nothing commits before the drop begins. The agent's probes commit too, so only the log can tell."""
+    start = primary.superuser("SELECT pg_logical_emit_message(true, 'test', '')")
+    primary.superuser(f"DROP DATABASE {name}")
+    end = primary.superuser("SELECT pg_current_wal_flush_lsn()")
+    log = subprocess.run([os.path.join(PG_BIN, "pg_waldump"), "-p", primary.data_dir, "-s", start, "-e", end],
+                         capture_output=True, text=True, timeout=60, check=True, env={"TZ": "UTC"}).stdout
+    earlier = log[:re.search(r"desc: (INPLACE|DELETE) .* rel 1664/0/1262 ", log).start()]
+    last = datetime.datetime.fromisoformat(max(re.findall(r"desc: COMMIT (\S+ \S+) UTC", earlier)))
+    return (last + datetime.timedelta(microseconds=999)).isoformat(" ", "milliseconds") + "Z"
 
 
 class Timelines(ClusterCase):
@@ -32,8 +48,7 @@ class Timelines(ClusterCase):
         primary.superuser("CREATE DATABASE shop")
         primary.archive("backup")
         self.c.restorable_now()
-        before = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-        primary.superuser("DROP DATABASE shop")
+        before = drop_database(primary, "shop")
         primary.sql("DELETE FROM orders")
         primary = self.switchover()
         discarded, _ = history(primary)
