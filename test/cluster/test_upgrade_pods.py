@@ -110,6 +110,7 @@ class Upgrade(unittest.TestCase):
 
     def nothing_is_lost(self):
         self.load.stop()
+        self.w.attempted |= self.load.attempted
         lost, _, _, problems = self.w.judge(self.load)
         self.assertEqual((lost, problems), (0, []))
         say(f"{self.load.acknowledged()} acknowledged writes are on every member")
