@@ -32,7 +32,6 @@ class ByCoordinator(UpgradeCase):
         self.assertIn(f"{held.name} is primary now", c.ask("upgrade", "--undo", "--accept-loss").stdout)
         c.wait_major("15")
         c.wait_state("undone")
-        c.wait("the former directories are gone", lambda: not any(m.leftovers() for m in c.members), 60)  # a rehearsal gives way to their removal
         report = c.ask("upgrade", "--check", timeout=300).stdout
         say(report)
         self.assertRegex(report, f"passed on [^{held.name}]:\n  .*was rehearsed")

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """What would break a major upgrade is refused beforehand, with the remedy, and the old version serves on."""
+import contextlib
 import os
+import pathlib
 import subprocess
 
 from base import main
-from harness import APP
+from harness import APP, Session
 from upgrade_cluster import UpgradeCase, UpgradeCluster
 
 
@@ -91,6 +93,21 @@ class Alone(UpgradeCase):
         c.primary().superuser("CREATE COLLATION german (provider = icu, locale = 'de'); CREATE TABLE words (word text COLLATE german PRIMARY KEY);"
                               "UPDATE pg_collation SET collversion = '1.2' WHERE collname = 'german'", APP)
         self.assert_refused(c, because="spoilt in app: the version of the collation german changes from 1.2 to .*same operating system")
+
+    def test_a_table_that_is_locked_is_analyzed_later(self):
+        c = self.cluster(1).begin()
+        (m,) = c.members
+        c.upgrade()
+        pending = pathlib.Path(m.data_dir, "mainstay.analyze")
+        c.wait("the databases are analyzed", lambda: not pending.exists(), 60)
+        # No client can take the lock before the agent begins, so it has to begin again.
+        m.sql("CREATE TABLE locked AS SELECT 1 AS id")
+        with contextlib.closing(Session(m.dsn(), 5.0)) as session:
+            session.run("BEGIN; LOCK locked", None, 30)
+            pending.touch()
+            c.wait("ANALYZE waits", lambda: m.superuser("SELECT count(*) FROM pg_locks WHERE NOT granted") == "1", 60)
+        c.wait("the databases are analyzed", lambda: not pending.exists(), 60)
+        self.assertEqual(m.sql("SELECT attname FROM pg_stats WHERE tablename = 'locked'"), [("id",)])
 
     def test_no_room(self):
         if os.geteuid() != 0:

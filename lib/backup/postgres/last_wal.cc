@@ -23,6 +23,7 @@
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/slot_plan.h"
+#include "lib/engine/postgres/datadir/upgrade_files.h"
 #include "lib/engine/postgres/datadir/volumes.h"
 #include "lib/engine/postgres/wal/lsn.h"
 #include "lib/engine/postgres/wal/wal_scan.h"
@@ -74,8 +75,7 @@ absl::Status CopyDurably(const std::string& from, const std::string& to) {
   std::error_code error;
   std::filesystem::copy_file(from, to, std::filesystem::copy_options::skip_existing, error);
   if (error) return ErrnoStatus(error.value(), "copying", from);
-  const UniqueFd fd(open(to.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!fd.valid() || fsync(fd.get()) != 0) return ErrnoStatus(errno, "syncing", to);
+  MAINSTAY_RETURN_IF_ERROR(engine::postgres::SyncPath(to));
   return SyncDir(DirName(to));
 }
 

@@ -136,7 +136,7 @@ absl::StatusOr<std::string> PostgresEngine::Bootstrap(MonoTime deadline) {
   board_.SetActivity(recovery.empty() ? "bootstrap: roles" : "bootstrap: replaying WAL");
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts,
                             postmaster_.StartAs(shim::StartKind::kIsolated, 0, deadline));
-  absl::Status status = postmaster_.WaitAccepting(postmaster_.IsolatedSocketDir(), starts, deadline);
+  absl::Status status = postmaster_.WaitAccepting(Postmaster::IsolatedSocketDir(options_), starts, deadline);
   if (status.ok()) status = CreateRoles(deadline);
   if (status.ok() && !options_.restore) status = RunInitScripts(deadline);
   const absl::Status stopped = postmaster_.StopClean(deadline);

@@ -234,6 +234,9 @@ void Cloner::RemoveFormerData(MonoTime deadline) {
   next_cleanup_ = now + seconds(5);
   const std::vector<std::string> old = dir_.OldDirectories();
   if (old.empty() && !Exists(dir_.Removed())) return;
+  // The shim would cancel a dump or a rehearsal for it, again every few seconds.
+  if (const absl::StatusOr<shim::State> state = shim_.GetState(deadline); state.ok() && state->tool_id != 0)
+    return;
   const absl::Status status = RemoveFormer(old.empty() ? "" : old.front(),
                                            std::max(now + milliseconds(100), deadline - milliseconds(100)));
   board_.Track("The data from before the last clone cannot be removed and take up room",

@@ -44,7 +44,7 @@ absl::Status PostgresEngine::CreateAccounts(MonoTime deadline) {
   AccountKeeper keeper([this](const std::string& database) {
     ConnectOptions options = control_.AccountSession(database);
     for (auto& [key, value] : options) {
-      if (key == "host") value = postmaster_.IsolatedSocketDir();
+      if (key == "host") value = Postmaster::IsolatedSocketDir(options_);
     }
     return options;
   });

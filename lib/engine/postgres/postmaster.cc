@@ -72,7 +72,7 @@ absl::Status Postmaster::RaiseWalLevel(MonoTime deadline) {
       "the data were written with wal_level = minimal: starting once without it");
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(false));
   MAINSTAY_ASSIGN_OR_RETURN(const uint32_t starts, shim_.Start(shim::StartKind::kIsolated, 0, deadline));
-  const absl::Status open = WaitAccepting(IsolatedSocketDir(), starts, deadline);
+  const absl::Status open = WaitAccepting(IsolatedSocketDir(options_), starts, deadline);
   const absl::Status stopped = StopClean(deadline);
   MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));
   MAINSTAY_RETURN_IF_ERROR(open);
@@ -259,8 +259,8 @@ void Postmaster::AskToQuit(MonoTime deadline) {
         {{"error", status}});
 }
 
-std::string Postmaster::IsolatedSocketDir() const {
-  return options_.private_socket_dir.empty() ? DirName(options_.data_dir) : options_.private_socket_dir;
+std::string Postmaster::IsolatedSocketDir(const Options& options) {
+  return options.private_socket_dir.empty() ? DirName(options.data_dir) : options.private_socket_dir;
 }
 
 }  // namespace mainstay::engine::postgres

@@ -42,7 +42,7 @@ class Postmaster {
   absl::Status StartDetached(MonoTime deadline);
   absl::Status WaitAccepting(const std::string& directory, uint32_t starts, MonoTime deadline);
   absl::Status AwaitRecovered(uint32_t starts, MonoTime deadline);
-  std::string IsolatedSocketDir() const;
+  static std::string IsolatedSocketDir(const Options& options);
 
   // A standby that takes no connections is "closed" (closed_standby.cc).
   static MonoTime ClosedFrom(MonoTime deadline);  // a standby that still refuses them then is closed

@@ -1,5 +1,6 @@
 #include "lib/engine/postgres/upgrade_background.h"
 
+#include <algorithm>
 #include <mutex>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/upgrade_files.h"
 #include "lib/engine/postgres/datadir/volumes.h"
+#include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/sql/traits.h"
 #include "lib/engine/postgres/upgrade_tools.h"
 #include "lib/engine/postgres/wal/controldata.h"
@@ -26,8 +28,9 @@ constexpr Duration kRehearsalTimeout = hours(2);
 constexpr int kRehearsalAttempts = 3;
 // Beside the database, in its memory limit.
 constexpr char kRehearsalSettings[] =
-    "shared_buffers = 32MB\nhuge_pages = off\nfsync = off\nfull_page_writes = off\nmax_wal_size = 2GB\n"
+    "shared_buffers = 32MB\nhuge_pages = off\nfsync = off\nfull_page_writes = off\n"
     "checkpoint_timeout = 30s\n";
+constexpr uint64_t kLeastRehearsalWal = 32 << 20;
 
 // One attempt, in <data>.mainstay.rehearsal.
 class RehearsalRun {
@@ -51,8 +54,8 @@ class RehearsalRun {
     MAINSTAY_ASSIGN_OR_RETURN(
         survey_, SurveyForUpgrade({options_, options_.socket_dir, options_.port, from_}, stop_, deadline_));
     if (!survey_.problems.empty()) return absl::OkStatus();
-    // The catalogs, their WAL and the kit; and room for the running server meanwhile.
-    const uint64_t room = 3 * survey_.catalog_bytes + 4 * survey_.wal_segment + (64 << 20);
+    // The catalogs, their dump and the kit; and WAL, which passes its limit while a checkpoint runs.
+    const uint64_t room = 3 * survey_.catalog_bytes + 2 * WalLimit() + (64 << 20);
     MAINSTAY_RETURN_IF_ERROR(CheckRoom({{dir_, room}}));
     if (!Exists(data_.Upgraded())) MAINSTAY_RETURN_IF_ERROR(CheckTablespacesFree(data_, to_));
     const absl::Status rehearsed = Restore();
@@ -81,10 +84,13 @@ class RehearsalRun {
   const UpgradeSurvey& survey() const { return survey_; }
 
  private:
+  uint64_t WalLimit() const { return std::max<uint64_t>(2 * survey_.wal_segment, kLeastRehearsalWal); }
+
   absl::Status Restore() {
     const MonoTime began = BootClock().Now();
-    MAINSTAY_RETURN_IF_ERROR(
-        InitForUpgrade(shim_, options_, survey_, to_, dir_, kRehearsalSettings, deadline_));
+    const std::string settings =
+        absl::StrCat(kRehearsalSettings, "max_wal_size = ", WalLimit() >> 20, "MB\n");
+    MAINSTAY_RETURN_IF_ERROR(InitForUpgrade(shim_, options_, survey_, to_, dir_, settings, deadline_));
     std::string seen;
     std::optional<absl::Status> compared;
     const auto on_output = [&](int stream, absl::string_view text) {
@@ -93,8 +99,7 @@ class RehearsalRun {
           absl::StrCat(absl::string_view(seen).substr(seen.size() - std::min<size_t>(seen.size(), 16)), text);
       if (!absl::EndsWith(seen, "\nrestored\n")) return;
       took_ = BootClock().Now() - began;
-      const std::string sockets =
-          options_.private_socket_dir.empty() ? DirName(options_.data_dir) : options_.private_socket_dir;
+      const std::string sockets = Postmaster::IsolatedSocketDir(options_);
       compared = CompareRehearsed({options_, sockets, ScratchPort(options_), to_}, from_, stop_, deadline_,
                                   &survey_);
       shim_->Cancel();
@@ -121,6 +126,21 @@ class RehearsalRun {
   Duration took_{};
 };
 
+// Waits for the tables that were locked. The upgrade has reset the counters, so autovacuum would not catch up.
+absl::Status AnalyzeSkipped(Connection* session, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(session->Query("SET lock_timeout = 0", {}, deadline).status());
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows skipped,
+                            session->Query("SELECT format('ANALYZE %s', relid::regclass) FROM "
+                                           "pg_stat_user_tables JOIN pg_class c ON c.oid = relid "
+                                           "WHERE last_analyze IS NULL AND relpersistence <> 't'",
+                                           {}, deadline));
+  for (int row = 0; row < skipped.size(); ++row) {
+    const absl::Status status = session->Query(skipped.text(row, 0).c_str(), {}, deadline).status();
+    if (SqlState(status) != "42P01") MAINSTAY_RETURN_IF_ERROR(status);  // dropped meanwhile
+  }
+  return absl::OkStatus();
+}
+
 // Rough statistics first, for all databases: without any, the planner may choose plans that take minutes.
 absl::Status AnalyzeAll(const Options& options, int major, const Canceller& stop) {
   const MonoTime deadline = BootClock().Now() + hours(24);
@@ -134,6 +154,7 @@ absl::Status AnalyzeAll(const Options& options, int major, const Canceller& stop
       if (rough)
         MAINSTAY_RETURN_IF_ERROR(session.Query("SET default_statistics_target = 1", {}, deadline).status());
       MAINSTAY_RETURN_IF_ERROR(session.Query("ANALYZE (SKIP_LOCKED)", {}, deadline).status());
+      if (!rough) MAINSTAY_RETURN_IF_ERROR(AnalyzeSkipped(&session, deadline));
     }
   }
   Log(LogLevel::kInfo, "postgres", "the upgraded databases are analyzed");

@@ -28,7 +28,7 @@ constexpr size_t kMaxEvidence = 1500;
 constexpr off_t kLogTail = 16 << 10;
 constexpr int kUpgradeJobs = 2;  // databases at a time
 
-std::string OneLine(absl::string_view text) {
+std::string Squeezed(absl::string_view text) {
   return absl::StrJoin(absl::StrSplit(text, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty()), " ");
 }
 
@@ -45,7 +45,7 @@ void GatherEvidence(const std::string& dir, int depth, std::vector<std::string>*
   for (const std::string& name : NamesIn(dir).value_or(std::vector<std::string>())) {
     const std::string path = absl::StrCat(dir, "/", name);
     if (absl::EndsWith(name, ".txt")) {
-      out->push_back(OneLine(TailOf(path)));
+      out->push_back(Squeezed(TailOf(path)));
     } else if (absl::EndsWith(name, ".log") && name != "pg_upgrade_server_start.log") {
       const std::string log = TailOf(path);
       for (const absl::string_view line : absl::StrSplit(log, '\n')) {
@@ -70,7 +70,7 @@ std::string WhatPgUpgradeSays(absl::string_view out) {
     if (const size_t at = out.rfind(verdict); at != absl::string_view::npos)
       out.remove_prefix(at + verdict.size());
   }
-  std::string text = OneLine(out);
+  std::string text = Squeezed(out);
   for (const char* pointer : {" A list of", " Consult the last", " Failure, exiting"})
     text.resize(std::min(text.size(), text.find(pointer)));
   return text;
@@ -87,7 +87,7 @@ std::string RestoreFailure(absl::string_view err, const std::string& dir) {
           : log.substr(at + kConnected.size(), log.find(" as user", at) - at - kConnected.size());
   return absl::StrCat(
       "The new version rejects the schema", database.empty() ? "" : " of ", database, ": ",
-      Cut(OneLine(err), kMaxEvidence),
+      Cut(Squeezed(err), kMaxEvidence),
       " Take the newest minor release of the new version. If you have it, change or drop that object.");
 }
 
@@ -115,7 +115,7 @@ absl::Status InitForUpgrade(shim::Client* shim, const Options& options, const Up
   MAINSTAY_RETURN_IF_ERROR(Interruption(result));
   if (!result->ok())
     return absl::FailedPreconditionError(absl::StrCat(
-        "The new version cannot create a cluster like this one: ", Cut(OneLine(result->err), 400)));
+        "The new version cannot create a cluster like this one: ", Cut(Squeezed(result->err), 400)));
   return CarryOwnFiles(options.data_dir, dir, SettingsForUpgrade(major) + more_settings);
 }
 
@@ -152,7 +152,7 @@ absl::Status UpgradeFailure(const absl::StatusOr<shim::ToolResult>& result, cons
   return absl::FailedPreconditionError(
       Readable(absl::StrCat(checked ? "The schema cannot be copied: "
                                     : absl::StrCat("pg_upgrade: ", WhatPgUpgradeSays(result->out), " "),
-                            Cut(OneLine(absl::StrCat(result->err, " ", found)), kMaxEvidence),
+                            Cut(Squeezed(absl::StrCat(result->err, " ", found)), kMaxEvidence),
                             found.empty() && result->err.empty() ? result->Describe() : "")));
 }
 
