@@ -111,8 +111,8 @@ absl::Status FollowedArchive::Reader::Look(const ArchiveDuty& now) {
   const WalFit before = feed->fit();
   MAINSTAY_RETURN_IF_ERROR(feed->Look(now.replayed));
   const WalFit& fit = feed->fit();
-  // After a storage outage, the news may be old.
-  if (trouble.ok() && before.end != 0 && fit.end > before.end) seen.grew_at = BootClock().Now();
+  // The first look cannot tell a quiet archive. After a storage outage, the news may be old.
+  if (trouble.ok() && fit.end > before.end) seen.grew_at = BootClock().Now();
   const bool stuck = fit.kind == WalFit::Kind::kGap || fit.kind == WalFit::Kind::kForked;
   if (!stuck || fit.why != before.why) planning.Reset();
   if (!stuck) seen.copy = absl::UnavailableError("the base backups have not been listed yet");

@@ -116,7 +116,8 @@ absl::StatusOr<backup::RestorePlan> PlanSourceCopy(store::ObjectStore* store, co
   const bool gets_past =
       present.kind == WalFit::Kind::kGap ? first > present.local : plan->wal.end > present.shared;
   if (plan->archive.id == present.archive && plan->wal.missing.empty() && gets_past) return plan;
-  return absl::NotFoundError("no base backup lies beyond that yet; run `mainstay backup` at the source");
+  return absl::NotFoundError(
+      "no base backup lies beyond that yet; run `mainstay backup` at the source's primary");
 }
 
 absl::Status CopySourceArchive(const engine::postgres::SourceStorage& source, const std::string& data_dir,

@@ -151,6 +151,7 @@ absl::Status StreamArchive::Recording::Begin(const PrimaryState& primary) {
   }
   origin = primary.origin;
   origin.system_id = marking->status_source()->database.system_id;
+  origin.promoted = marking->status_source()->source.value_or(rpc::SourceView{}).promoted;
   if (origin.system_id.empty()) return absl::UnavailableError("the cluster has no identifier yet");
   if (const auto note = engine::redis::ReadRestoredNote(config.redis.data_dir);
       note.ok() && (note->run_id == primary.run_id || note->system_id != origin.system_id))

@@ -53,7 +53,13 @@ void FindGapBefore(const std::vector<History>& all, const History& own, const Wi
   }
   if (out->gap_from_ms == 0 || (present != nullptr && out->gap_from_ms >= out->gap_to_ms)) return;
   const backup::redis::Origin& first = own.links.back().archive->origin;
-  if (hole || !first.parent.empty()) {
+  const auto promoted_since = [&](const History::Link& link) {
+    const backup::redis::Origin& origin = link.archive->origin;
+    return origin.promoted && origin.created_ms >= out->gap_from_ms;
+  };
+  if (std::any_of(own.links.begin(), own.links.end(), promoted_since)) {
+    if (present == nullptr) out->gap = backup::kBeganByPromotion;
+  } else if (hole || !first.parent.empty()) {
     out->gap = kHole;
   } else if (BeganByRestore(all, first)) {
     if (present == nullptr) out->gap = backup::kBeganByRestore;

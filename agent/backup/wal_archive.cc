@@ -247,6 +247,7 @@ void WalArchive::Shared::RunOnce() {
   absl::Status status = OpenStore();
   if (status.ok()) {
     if (std::exchange(was_standby, false)) archiver->WasStandby();
+    archiver->set_promoted(look()->source.value_or(rpc::SourceView{}).promoted);
     status = archiver->Step();
     writable_ms = std::max(writable_ms.load(), archiver->status().complete_ms);
   }
@@ -309,6 +310,10 @@ void WalArchive::Shared::Run() {
     if (!view->database.writable || view->database.former_data) {
       next_upload = MonoTime();
       pause = kLeaderCheckInterval;
+      if (view->source && view->source->following) {
+        const std::lock_guard<std::mutex> lock(mutex);
+        Close();  // what it knows is of the time before the demotion
+      }
       // pg_rewind may be running, and it fails if files appear or vanish.
       if (!Serves(*view)) continue;
       if (!std::exchange(was_standby, true)) {

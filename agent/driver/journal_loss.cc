@@ -28,8 +28,7 @@ std::string Sentence(const rpc::LossView& l, bool withheld) {
                     l.since_ms == 0 ? "an unknown time" : FormatUtcMillis(l.since_ms), " and ",
                     l.until_ms == 0 ? "an unknown time" : FormatUtcMillis(l.until_ms));
   }
-  absl::StrAppend(&out, l.changes.has_value() ? absl::StrCat("; at most ", *l.changes, " keys were changed")
-                                              : "; how many keys is not known");
+  if (l.changes.has_value()) absl::StrAppend(&out, "; at most ", *l.changes, " keys were changed");
   if (l.keys_here.has_value() && l.keys_there.has_value())
     absl::StrAppend(&out, "; ", *l.keys_here, " keys here, ", *l.keys_there, " at ", l.leader);
   if (withheld)

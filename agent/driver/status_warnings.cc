@@ -116,6 +116,8 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
     rpc::Warn(v, Topic::kOther,
               "The source cannot be asked (" + source.problem +
                   "). If it is gone for good, remove the section source.");
+  } else if (!site.following && s.db.writable && !source.archive && !source.problem.empty()) {
+    rpc::Warn(v, Topic::kOther, "There is no way back now: " + source.problem + ".");
   } else if (site.following && source.site.successor == site.id && source.site.turn > site.turn) {
     rpc::Warn(v, Topic::kWrites,
               "No site accepts writes: the source has handed over. Run `mainstay promote` here, or `mainstay "
@@ -127,6 +129,8 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
   } else if (site.following && s.set->volatile_data && source.state == SourceState::kClosed &&
              !source.problem.empty()) {
     rpc::Warn(v, Topic::kWrites, "No site accepts writes: " + source.problem + ".");
+  } else if (source.state == SourceState::kWritable && !source.problem.empty()) {
+    rpc::Warn(v, Topic::kOther, source.problem + ".");
   }
   if (!s.set->has_source || !site.following || source.streaming) return;
   const bool failed = extras.failure.operation == "follow_source";

@@ -170,6 +170,7 @@ std::optional<rpc::SourceView> Source(const State& s, const engine::Details& det
       .handed_over = site.following && site.end != 0 && (!site.successor.empty() || awaits_other),
       .state = source.state,
       .streaming = source.streaming,
+      .promoted = !site.following && s.view != nullptr && site.since == s.view->epoch,
       .archive = source.archive,
       .archived_ms = source.archived_ms};
   // After a fork the positions are of two logs.

@@ -134,7 +134,8 @@ void WriteArchive(const rpc::ArchiveView& a, int64_t unix_ms, metrics::Writer& w
         "time, only until the next base backup.",
         a.gap.empty() ? 0 : 1);
   Gauge(w, "mainstay_archive_gap_by_restore",
-        "1 while that period is one that a restore or a major upgrade began.", a.gap_by_restore ? 1 : 0);
+        "1 while that period is one that a restore, a major upgrade or a demotion began.",
+        a.gap_by_restore ? 1 : 0);
   w.Family("mainstay_backup_last_success_timestamp_seconds", Type::kGauge,
            "When the newest base backup finished.");
   if (a.backup_ms != 0) w.Sample(FromMillis(a.backup_ms));

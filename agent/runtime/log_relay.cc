@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
@@ -43,6 +44,7 @@ struct LogRelay::Shared : OutputThread {
   audit::LogParser::Sink sink;
   audit::DroppedLines limited, overflowed;
   MonoTime told_at;
+  LogLimiter waiting{std::chrono::minutes(1)};
 };
 
 void LogRelay::Shared::Run() {
@@ -105,6 +107,11 @@ void LogRelay::Shared::Take(const shim::LogBytes& chunk) {
 void LogRelay::Shared::Line(const audit::DatabaseLine& line) {
   if (seen) seen(line);
   if (audit::SeverityOf(line) < least) return;
+  // A standby without a WAL receiver, such as one that follows an archive, says this ten times a second.
+  if (uint64_t held = 0; line.user.empty() &&
+                         absl::StartsWith(line.message.head(), "waiting for WAL to become available at ") &&
+                         !waiting.Allow(BootClock().Now(), &held))
+    return;
   // pgaudit's lines are never rate-limited: an audit trail must be complete.
   if (audit::ClassOf(line) != audit::LogClass::kAudit && !limit.Allow(BootClock().Now())) {
     ++limited.lines;

@@ -87,7 +87,7 @@ void ArchiveCheck::CheckRoom(const backup::RestorePlan& plan) {
       Add(Finding::Kind::kProblem,
           absl::StrCat("The archive has the system identifier ", plan.archive.system_id,
                        ", and the data here have ", own),
-          "Correct source.cluster, or follow it with a new cluster");
+          "Correct source.cluster. After a major upgrade of the source, follow it with a new cluster");
     }
     return;
   }

@@ -11,7 +11,7 @@ SHARES = pathlib.Path(__file__).with_name("shares.txt")
 DEV = str(ROOT / "dev")
 CORES = len(os.sched_getaffinity(0))
 # Labels of ctest. A test without any of them is of the kind `unit`.
-KINDS = ("tidy", "servers", "helm", "api", "pods", "platform", "volumes", "major", "publish", "tutorial", "storages", "versions", "scale", "deb", "long")
+KINDS = ("tidy", "servers", "helm", "api", "pods", "platform", "volumes", "sites", "major", "publish", "tutorial", "storages", "versions", "scale", "deb", "long")
 CANNOT = 3  # the exit status of what this machine cannot do
 
 
@@ -70,6 +70,8 @@ PARTS = {part.name: part for part in (
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis", "rabbitmq-4.2")), needs=()),
     Part("volumes", "volumes of pods that fill up and grow", 3600, (ctest("release", "-L", labels("volumes"), jobs=1),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18", "redis-8.8", "rabbitmq-4.2")), needs=()),
+    Part("sites", "releases in two namespaces that follow each other and swap", 3000, (ctest("release", "-L", labels("sites"), jobs=1),),
+         ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18", "redis-8.8")), needs=()),
     Part("major", "PostgreSQL's major upgrade in pods, its rollback and its undoing", 3000, (ctest("release", "-L", labels("major"), jobs=1),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "postgres-18")), needs=()),
     Part("publish", "a signed release in a registry on loopback, and pods installed from there", 2400, (ctest("release", "-L", labels("publish"), jobs=1),),

@@ -21,6 +21,7 @@
 #include "lib/engine/redis/info/metrics_families.h"
 #include "lib/engine/redis/info/names.h"
 #include "lib/engine/redis/info/server_logs.h"
+#include "lib/engine/redis/info/stream_gate.h"
 #include "test/fuzz/fail.h"
 
 namespace mainstay::engine::redis {
@@ -125,6 +126,15 @@ inline void FuzzSiteUsers(const std::string& text) {
     FuzzFailed("redis", "a token changes", text);
 }
 
+// However a stream is cut into pieces, the gate decides the same.
+inline void FuzzStream(const std::string& text) {
+  StreamGate whole({"set", "ping"}), bytewise({"set", "ping"});
+  const size_t passed = whole.Pass(text);
+  for (const char c : text) bytewise.Pass({&c, 1});
+  if (whole.stop() != bytewise.stop() || (passed == text.size()) != (whole.stop().ok() || text.empty()))
+    FuzzFailed("redis", "the gate wavers", text);
+}
+
 inline void FuzzHeld(const std::string& text) {
   const auto data = DecodeDataState(text);
   if (!data.ok()) return;
@@ -185,6 +195,8 @@ inline void FuzzRedis(const uint8_t* data, size_t size) {
       return FuzzSettings(text);
     case 'o':
       return FuzzSiteUsers(text);
+    case 'g':
+      return FuzzStream(text);
     case 'h':
       return FuzzHeld(text);
     case 'u':

@@ -139,6 +139,29 @@ class Following(ArchiveCase):
         assert_nothing_lost(load, *west.members)
         self.assertEqual(west.nonces(), nonces)
 
+    def test_a_replica_crosses_the_switchovers_of_the_source(self):
+        """The last WAL of each timeline is archived only in the next one's file."""
+        east, west = self.following(east=2, west=2, lag="2s")
+        for row in (1, 3):
+            east.write(row)
+            east.ask("switchover")
+            east.wait_ready()
+            east.write(row + 1)
+            west.wait_rows(*range(1, row + 2), timeout=40)
+
+    def test_the_limits_of_the_source_outlast_the_promotion(self):
+        east, west = self.sites()
+        east.overrides["postgresql/parameters/max_connections"] = "200"
+        east.members[0].stop()
+        east.members[0].start()
+        east.back_up()
+        west.start().wait_following()
+        east.members[0].stop()
+        west.ask("promote", "--source-stopped")
+        west.members[0].stop()
+        west.members[0].start()
+        self.assertEqual(west.wait_primary().superuser("SHOW max_connections"), "200")
+
     def test_a_lost_source_and_a_storage_that_is_down(self):
         east, west = self.following()
         east.write(1)
@@ -183,6 +206,7 @@ class Following(ArchiveCase):
                 west.wait_warning("run `mainstay backup` at the source")
                 say(west.ask("status").stdout)
                 self.assertEqual(west.rows(), [])
+                west.wait("the archive is quiet", lambda: "still grows" not in west.ask("promote", "--dry-run", check=False).stderr, 60, 1)
                 self.assert_refused(west, "promote", "--source-stopped", because="has not replayed")
                 east.back_up()
             west.wait_rows(*range(1, row + 1))
@@ -260,8 +284,10 @@ class Swaps(ArchiveCase):
             outages.append(outage)
         say(f"seconds without writes: {' '.join(f'{outage:.2f}' for outage in outages)}")
         writer.other.wait_green()
+        writer.wait_warning("the cluster followed its source until it was promoted")
         assert_nothing_lost(load, *east.members, *west.members)
         self.assertEqual((east.nonces(), west.nonces()), nonces)
+        self.assertLess(max(m.agent_text().count("waiting for WAL to become available") for m in west.members), 10)
 
     def test_the_token_follows_the_last_wal_and_opens_one_site_once(self):
         east, west = self.both_ways(east=2, lag="10s")

@@ -50,6 +50,15 @@ class Beginning(RedisSourceCase):
         site.wait_said("The source has 20 databases")
         self.assertEqual(copies(old), 0)
 
+    def test_a_password_that_the_cluster_cannot_take(self):
+        site, _ = self.beside_plain()
+        secret = os.path.join(site.scratch.path, "spaced")
+        with open(secret, "w", encoding="ascii") as f:
+            f.write("two words")
+        with open(site.users_file, "a", encoding="ascii") as f:
+            f.write(f"\nuser spaced on passwords={secret}\n")
+        self.assertRegex(" ".join(self.findings(site).split()), "problem: .*of user spaced: line 1 has a space in it")
+
     def test_logins_and_kinds_of_servers(self):
         site = self.closing(RedisSite())
         old = PlainRedis(site).start()
@@ -146,6 +155,53 @@ class Following(RedisSourceCase):
         site.wait_key("unsaved", None)
         self.assertTrue(site.wait_following().status().get("losses"))
 
+    def test_two_primaries_at_the_source(self):
+        site, old = self.beside_plain()
+        own = old.replica("own").prepare()
+        site.set_source(old.address, own.address).start().wait_following()
+        own.admin("REPLICAOF", "NO", "ONE")
+        site.wait_warning("Several servers of source.address accept writes")
+
+    def test_a_renamed_command_is_not_skipped(self):
+        site, old = self.beside_plain("rename-command UNLINK xsecret")
+        old.ask("SET", "second", "kept")
+        site.start().wait_following()
+        old.admin("xsecret", "before")
+        site.wait_key("before", None)
+        site.wait_following()
+        old.admin("xsecret", "second")
+        site.wait_said("does not know (xse...), such as one that rename-command has renamed. It is copied again every ten minutes")
+        self.assert_refused(site, "promote", because="does not stream from it")
+        self.assertEqual(copies(old), 2)
+
+    @unittest.skipUnless(os.path.isdir(NEWER) and not VALKEY and server_version() < [8], "needs a later Redis")
+    def test_a_source_that_is_upgraded_wipes_nothing(self):
+        site, old = self.beside_plain()
+        site.start().wait_following()
+        old.admin("SAVE")
+        old.kill()
+        old.bin_dir = NEWER
+        old.start()
+        site.wait_said("here cannot read the data of Redis 8.8")
+        site.wait_key("before", "the move")
+        self.assertEqual(copies(old), 0)
+
+    def test_the_way_back_outlasts_a_switchover_but_no_rejected_command(self):
+        site, old = self.beside_plain('rename-command FLUSHDB ""')
+        site.set_source(old.replica("own").prepare().address, old.address)
+        site.start().wait_following()
+        site.ask("promote")
+        site.wait_ready()
+        site.ask("switchover")
+        primary = site.wait_ready()
+        primary.ask("SET", "after", "the switchover")
+        site.wait("the source follows", lambda: old.ask("GET", "after"), 60)
+        site.wait_green()
+        site.ask("demote", "--dry-run")
+        primary.ask("FLUSHDB")
+        site.wait_warning("the source has rejected 1 replicated commands")
+        self.assert_refused(site, "demote", because="its data may differ")
+
     def test_a_backlog_that_is_gone_costs_only_a_copy(self):
         site, old = self.beside_plain("repl-backlog-size 16kb")
         link = Link(site.ports, old.pg_port)
@@ -237,10 +293,13 @@ class Promotion(RedisSourceCase):
         site.start().wait_following()
         site.ask("promote")
         site.wait_writes(load, 20)
-        site.wait("the source follows", lambda: old.info().get("master_link_status") == "up", 60)
         self.assertEqual(site.wait_ready().ask("DEL", *(f"large{i + 1}" for i in range(64))), 64)
-        self.assert_nothing_lost(load, old, *site.members)
+        self.assert_nothing_lost(load, *site.members)
         self.assertEqual(copies(old), 1)
+        if server_version() >= [7]:  # a full resync would empty it
+            site.wait_warning("so the source is not let in")
+            self.assert_refused(site, "demote", because="cannot follow")
+            self.assertEqual((old.info()["master_link_status"], old.ask("EXISTS", "large1")), ("down", 1))
 
     def test_removing_the_source_changes_no_role(self):
         site, old = self.beside_plain()

@@ -129,10 +129,12 @@ class Backups(RedisSourceCase):
         for words in (["backup"], ["backup", "verify"]):
             done = west.mainstay(*words, "--config", west.holder().config_file)
             self.assertEqual(done.returncode, 0, done.stderr)
-        swap(load, east)
-        west.wait("it can be restored", lambda: "restorable_from" in west.holder().status().get("archive", {}), 120, 0.5)
-        east.wait_green()
-        west.wait_green()
+        for old, new in ((east, west), (west, east)):
+            swap(load, old)
+            new.wait("it can be restored", lambda new=new: "restorable_from" in new.holder().status().get("archive", {}), 120, 0.5)
+            east.wait_green()
+            west.wait_green()
+            self.assertNotIn("Damaged", new.mainstay("backup", "list", "--config", new.holder().config_file).stdout)
         self.assert_nothing_lost(load, *sites.members)
 
 

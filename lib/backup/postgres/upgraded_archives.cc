@@ -11,7 +11,8 @@
 namespace mainstay::backup {
 
 bool IsIntendedGap(absl::string_view reason) {
-  return reason == kBeganByRestore || reason == kBeganByUpgrade || reason == kBeganByUndo;
+  return reason == kBeganByRestore || reason == kBeganByPromotion || reason == kBeganByUpgrade ||
+         reason == kBeganByUndo;
 }
 
 absl::StatusOr<std::vector<ArchiveInfo>> ReadArchiveInfos(store::ObjectStore* store,

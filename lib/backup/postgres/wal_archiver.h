@@ -83,6 +83,8 @@ class WalArchiver {
   absl::Status Step();
   // The server has streamed from another member: its next timeline begins by a failover, not by a restore.
   void WasStandby();
+  // Whether the present term began with `mainstay promote`.
+  void set_promoted(bool promoted) { promoted_ = promoted; }
   // Makes the next step check archive.json, and store again what the storage has lost of the unfinished segment
   // and the timeline's history.
   void CheckSoon() { check_soon_ = true; }
@@ -161,7 +163,8 @@ class WalArchiver {
   std::vector<std::string> old_tails_;  // folders of segments that are stored whole
   bool kept_ = true;                    // there may be WAL in kept_dir
   bool was_standby_ = false;            // and has had no slot since
-  std::string ended_;                   // the archive that was given up, and why
+  bool promoted_ = false;
+  std::string ended_;  // the archive that was given up, and why
   std::string ended_because_;
 
   std::atomic<bool> check_soon_ = false;

@@ -55,7 +55,11 @@ absl::Status WalArchiver::ResumeOrBeginArchive(const PrimaryFacts& facts, MonoTi
   }
   was_standby_ = false;
   if (slots.empty() || slots[0].lost)
-    return Begin(facts, restored ? kBeganByRestore : kNoArchiveSlot, deadline);
+    return Begin(facts,
+                 restored    ? kBeganByRestore
+                 : promoted_ ? kBeganByPromotion
+                             : kNoArchiveSlot,
+                 deadline);
   if (slots[0].name == slot_ && facts.timeline == lineage_.current) return absl::OkStatus();
   return Open(facts, slots[0], deadline);
 }
@@ -111,7 +115,7 @@ absl::Status WalArchiver::Begin(const PrimaryFacts& facts, const std::string& re
     store_->Delete(info.Folder() + "archive.json", deadline).IgnoreError();
     return absl::AbortedError("a checkpoint interfered; a new archive begins at the next attempt");
   }
-  const bool expected = info.former.empty() || info.reason == kBeganByUpgrade || info.reason == kBeganByUndo;
+  const bool expected = info.former.empty() || (IsIntendedGap(info.reason) && info.reason != kBeganByRestore);
   Log(expected ? LogLevel::kInfo : LogLevel::kError, "backup", "a new archive begins; it needs a base backup",
       {{"archive", info.id}, {"former", info.former}, {"reason", info.reason}});
   ended_.clear();
@@ -142,8 +146,8 @@ absl::StatusOr<ArchiveInfo> WalArchiver::MakeInfo(const PrimaryFacts& facts, Mon
     MAINSTAY_ASSIGN_OR_RETURN(info.former, FindFormer(info.id, deadline));
   }
   info.reason = ended_because_;
-  if (info.reason == kBeganByRestore && !info.former.empty()) {
-    // If the restore's timeline has been archived before, the slot was lost later, and nobody asked for this gap.
+  if (IsIntendedGap(info.reason) && !info.former.empty()) {
+    // If this timeline has been archived before, the slot was lost later, and nobody asked for this gap.
     const std::string history =
         absl::StrCat(info.cluster, "/", info.former, "/", HistoryObject(facts.timeline));
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> found,

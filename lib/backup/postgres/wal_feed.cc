@@ -5,8 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/backup/postgres/catalog.h"
+#include "lib/backup/postgres/upgraded_archives.h"
 #include "lib/backup/postgres/wal_histories.h"
 #include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/wal/lsn.h"
 #include "lib/engine/postgres/wal/wal_end.h"
 
@@ -50,6 +52,7 @@ absl::Status WalFeed::ListArchivesOfData(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> ids,
                             ListArchives(store_, options_.cluster, deadline));
   std::vector<Known> now;
+  std::vector<ArchiveInfo> others;
   for (const std::string& id : ids) {
     const auto known =
         std::find_if(archives_.begin(), archives_.end(), [&](const Known& k) { return k.info.id == id; });
@@ -58,12 +61,23 @@ absl::Status WalFeed::ListArchivesOfData(MonoTime deadline) {
     // A damaged one matters only if it is the last: the source then begins another.
     if (absl::IsNotFound(info.status()) || (IsDamage(info.status()) && id != ids.back())) continue;
     MAINSTAY_RETURN_IF_ERROR(info.status());
-    if (info->system_id == options_.system_id)
+    if (info->system_id == options_.system_id) {
       now.push_back(known != archives_.end() ? *known : Known{*info, {}});
+    } else {
+      others.push_back(*info);
+    }
   }
   std::stable_sort(now.begin(), now.end(),
                    [](const Known& a, const Known& b) { return a.info.created_ms < b.info.created_ms; });
   archives_ = std::move(now);
+  left_behind_.clear();
+  for (const ArchiveInfo& other : others) {
+    if (archives_.empty() || !ContinuesAcrossUpgrade(archives_.back().info, other)) continue;
+    left_behind_ =
+        absl::StrCat("the source has run PostgreSQL ", other.server_version / 10000, " since ",
+                     FormatUtcSeconds(other.created_ms),
+                     ", and these data cannot follow it; create this cluster anew with that version");
+  }
   last_id_ = ids.empty() ? "" : ids.back();
   return absl::OkStatus();
 }
@@ -179,6 +193,16 @@ absl::Status WalFeed::Continue(const Known& newest, MonoTime deadline) {
   return damage_.empty() ? Judge(WalFit::Kind::kFollows, "") : Judge(WalFit::Kind::kGap, damage_);
 }
 
+// Nothing can be copied after a fork, but an archive that grows still shows a source that accepts writes.
+absl::Status WalFeed::Watch(const Known& newest, MonoTime deadline) {
+  const std::vector<engine::postgres::TimelineEnd>& before = newest.lineage.ancestors;
+  const uint64_t from = std::max({fit_.end, newest.info.begin, before.empty() ? 0 : before.back().end});
+  MAINSTAY_ASSIGN_OR_RETURN(const WalChain chain, ChainFrom(newest, from, UINT64_MAX, deadline));
+  fit_.end = std::max(fit_.end, chain.end);
+  fit_.complete_ms = std::max(fit_.complete_ms, chain.proven_ms);
+  return absl::OkStatus();
+}
+
 absl::Status WalFeed::Look(uint64_t replayed) {
   const MonoTime deadline = BootClock().Now() + kLookPatience;
   pending_.clear();
@@ -196,7 +220,11 @@ absl::Status WalFeed::Look(uint64_t replayed) {
     MAINSTAY_RETURN_IF_ERROR(Locate(*newest, replayed));
     judged_by_ = by;
   }
-  return fit_.kind == WalFit::Kind::kForked ? absl::OkStatus() : Continue(*newest, deadline);
+  if (fit_.kind == WalFit::Kind::kForked) return Watch(*newest, deadline);
+  MAINSTAY_RETURN_IF_ERROR(Continue(*newest, deadline));
+  if (left_behind_.empty()) return absl::OkStatus();
+  fit_.whole = false;
+  return has_backlog() ? absl::OkStatus() : Judge(WalFit::Kind::kWaits, left_behind_);
 }
 
 }  // namespace mainstay::backup

@@ -72,6 +72,7 @@ class WalFeed {
                                      MonoTime deadline);
   absl::Status Locate(const Known& newest, uint64_t replayed);
   absl::Status Continue(const Known& newest, MonoTime deadline);
+  absl::Status Watch(const Known& newest, MonoTime deadline);
   absl::Status Judge(WalFit::Kind kind, std::string why);
   // wal_feed_write.cc
   absl::Status Read(const ArchiveInfo& info, const WalObject& piece,
@@ -80,15 +81,18 @@ class WalFeed {
   absl::Status WriteHistories(const Known& archive, MonoTime deadline);
   absl::StatusOr<UniqueFd> CreateTemporary() const;
   absl::Status Write(const WalObject& piece);
+  absl::Status CompleteFormerTimelines(const WalObject& piece, const std::string& later);
 
   store::ObjectStore* const store_;
   const Options options_;
   WalFit fit_;
   std::string last_id_;          // of the last listing, whatever data it is of
   std::vector<Known> archives_;  // of these data, oldest first
+  std::string left_behind_;      // why they have no successor: a major upgrade, or its undoing
   std::string judged_by_;        // the newest archive and timeline when the local WAL was located
   std::string compared_with_;    // the archive whose bytes are the same as the local ones
   uint64_t shorter_at_ = 0;      // where an archive ended that had less than the local WAL
+  uint32_t completed_ = 0;       // the last timeline whose file is known to reach its end
   ArchiveInfo reading_;
   uint64_t limit_ = 0;             // of what may be taken from `reading_`
   std::deque<WalObject> pending_;  // of `reading_`

@@ -33,6 +33,13 @@ absl::Status WriteAt(int fd, uint64_t offset, absl::string_view bytes, const std
   return WriteFd(fd, bytes, path);
 }
 
+absl::Status Allocate(const std::string& path, int flags, uint64_t size, UniqueFd* fd) {
+  fd->reset(open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW | flags, 0600));
+  if (!fd->valid()) return ErrnoStatus(errno, "creating", path);
+  const int error = posix_fallocate(fd->get(), 0, static_cast<off_t>(size));
+  return error == 0 ? absl::OkStatus() : ErrnoStatus(error, "lengthening", path);
+}
+
 }  // namespace
 
 // `take` gets each part with its position in the log. Damage may show only after the last one.
@@ -111,13 +118,35 @@ absl::StatusOr<UniqueFd> WalFeed::CreateTemporary() const {
       engine::postgres::CheckRoom({{options_.wal_dir, (1 + kSegmentsKeptFree) * reading_.segment}}));
   const std::string path = options_.wal_dir + kFeedTemporary;
   UniqueFd fd;
-  MAINSTAY_RETURN_IF_ERROR(options_.guard([&] {
-    fd.reset(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600));
-    if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
-    const int error = posix_fallocate(fd.get(), 0, static_cast<off_t>(reading_.segment));
-    return error == 0 ? absl::OkStatus() : ErrnoStatus(error, "lengthening", path);
-  }));
+  MAINSTAY_RETURN_IF_ERROR(options_.guard([&] { return Allocate(path, O_TRUNC, reading_.segment, &fd); }));
   return fd;
+}
+
+// The archive may have the end of a timeline only in the next one's file, `later`. That is enough for recovery, but
+// the WAL summarizer, and a WAL sender that has it open, read the former timeline's own file.
+absl::Status WalFeed::CompleteFormerTimelines(const WalObject& piece, const std::string& later) {
+  constexpr uint64_t kBlock = 64 << 10;
+  const uint64_t segment = reading_.segment;
+  for (const engine::postgres::TimelineEnd& former : fit_.lineage.ancestors) {
+    if (former.timeline <= completed_ || former.timeline >= piece.timeline || former.end <= piece.start ||
+        former.end > std::min(limit_, EndOfPiece(piece, segment)))
+      continue;
+    const UniqueFd from(open(later.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW));
+    if (!from.valid()) return ErrnoStatus(errno, "opening", later);
+    const std::string path = absl::StrCat(
+        options_.wal_dir, "/", engine::postgres::WalFileName(former.timeline, piece.start, segment));
+    UniqueFd fd;
+    MAINSTAY_RETURN_IF_ERROR(options_.guard([&] { return Allocate(path, 0, segment, &fd); }));
+    const store::Content file = store::Content::OfFile(from.get(), segment);
+    std::string bytes;
+    for (uint64_t at = 0, size = former.end - piece.start; at < size; at += kBlock) {
+      MAINSTAY_RETURN_IF_ERROR(file.Read(at, std::min(kBlock, size - at), &bytes));
+      MAINSTAY_RETURN_IF_ERROR(options_.guard([&] { return WriteAt(fd.get(), at, bytes, path); }));
+    }
+    if (fdatasync(fd.get()) != 0) return ErrnoStatus(errno, "syncing", path);
+    completed_ = former.timeline;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status WalFeed::Write(const WalObject& piece) {
@@ -127,7 +156,7 @@ absl::Status WalFeed::Write(const WalObject& piece) {
   if (!fd.valid() && errno != ENOENT) return ErrnoStatus(errno, "opening", path);
   // A file that the server has recycled holds nothing of this segment.
   const bool is_new = !fd.valid() || !HasPage(fd.get(), 0, piece.start);
-  if (!is_new && end <= fit_.local) return absl::OkStatus();
+  if (!is_new && end <= fit_.local) return CompleteFormerTimelines(piece, path);
   if (is_new && piece.from != 0) return absl::DataLossError(path + " has lost the beginning of its WAL");
   if (is_new) {
     MAINSTAY_ASSIGN_OR_RETURN(fd, CreateTemporary());
@@ -140,9 +169,11 @@ absl::Status WalFeed::Write(const WalObject& piece) {
         [&] { return WriteAt(fd.get(), first - piece.start, bytes.substr(first - at, last - first), path); });
   }));
   if (fdatasync(fd.get()) != 0) return ErrnoStatus(errno, "syncing", path);
+  const std::string temporary = options_.wal_dir + kFeedTemporary;
+  // Before the server can replay the new file: its standbys then ask for that WAL at once.
+  MAINSTAY_RETURN_IF_ERROR(CompleteFormerTimelines(piece, is_new ? temporary : path));
   if (is_new) {
     MAINSTAY_RETURN_IF_ERROR(options_.guard([&] {
-      const std::string temporary = options_.wal_dir + kFeedTemporary;
       return rename(temporary.c_str(), path.c_str()) == 0 ? absl::OkStatus()
                                                           : ErrnoStatus(errno, "renaming", temporary);
     }));

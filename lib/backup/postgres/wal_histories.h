@@ -22,6 +22,7 @@ absl::StatusOr<engine::postgres::Lineage> StoreHistories(store::ObjectStore* sto
 
 // ArchiveInfo::reason of an archive whose timeline an administrator's restore to an earlier time began.
 inline constexpr char kBeganByRestore[] = "the data were restored to an earlier time";
+inline constexpr char kBeganByPromotion[] = "the cluster followed its source until it was promoted";
 // Whether that is so of this timeline.
 bool BeganByRestore(const std::string& wal_dir, uint32_t timeline);
 

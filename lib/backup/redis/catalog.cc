@@ -21,6 +21,7 @@ struct Listed {
   std::vector<Piece> runs;
   std::map<std::string, Folder> snapshots;
   int64_t written_ms = 0;
+  bool described = false;
 };
 
 // In the order of their beginnings.
@@ -37,7 +38,9 @@ void Note(absl::string_view name, const store::ObjectInfo& object, std::map<std:
   if (!IsReplicationId(path[0])) return;
   Listed& listed = (*all)[path[0]];
   listed.written_ms = std::max(listed.written_ms, object.written_ms);
-  if (path.size() == 3 && path[1] == "stream") {
+  if (path.size() == 2 && path[1] == kArchiveJson) {
+    listed.described = true;
+  } else if (path.size() == 3 && path[1] == "stream") {
     std::optional<Piece> piece = ParsePieceName(path[2]);
     if (!piece || object.size == 0) return;
     piece->stored_bytes = object.size;
@@ -90,6 +93,8 @@ absl::StatusOr<StoredArchive> ReadStoredArchive(store::ObjectStore* store, const
                     .server = snapshot.server};
     out.snapshots.push_back(std::move(snapshot));
   }
+  // Only a recorder describes an archive, and a cluster that follows a source makes snapshots without one.
+  if (!listed.described && listed.runs.empty()) out.problem.clear();
   return out;
 }
 

@@ -55,14 +55,16 @@ std::string WithChecksum(OrderedJson json) {
 }
 
 std::string ToJson(const Origin& origin) {
-  return WithChecksum({{"format", kFormat},
-                       {"archive", origin.id},
-                       {"system_id", origin.system_id},
-                       {"created", FormatUtcMillis(origin.created_ms)},
-                       {"parent", origin.parent},
-                       {"fork", origin.fork},
-                       {"restored_from", origin.restored_from},
-                       {"server", ToJson(origin.server)}});
+  OrderedJson json = {{"format", kFormat},
+                      {"archive", origin.id},
+                      {"system_id", origin.system_id},
+                      {"created", FormatUtcMillis(origin.created_ms)},
+                      {"parent", origin.parent},
+                      {"fork", origin.fork},
+                      {"restored_from", origin.restored_from},
+                      {"server", ToJson(origin.server)}};
+  if (origin.promoted) json["promoted"] = true;
+  return WithChecksum(std::move(json));
 }
 
 absl::StatusOr<Origin> ParseOrigin(absl::string_view text) {
@@ -76,6 +78,7 @@ absl::StatusOr<Origin> ParseOrigin(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.parent, view.String("parent", 64));
   MAINSTAY_ASSIGN_OR_RETURN(out.fork, view.Uint("fork", kMaxOffset));
   MAINSTAY_ASSIGN_OR_RETURN(out.restored_from, view.String("restored_from", 64));
+  MAINSTAY_ASSIGN_OR_RETURN(out.promoted, view.BoolOr("promoted", false));
   return out;
 }
 

@@ -39,6 +39,7 @@ struct Origin {  // archive.json
   uint64_t fork = 0;
   std::string restored_from;  // the system identifier of the backup with which the server started
   ServerKind server;
+  bool promoted = false;  // the cluster followed a source before, and archived nothing
 };
 std::string ToJson(const Origin& origin);
 absl::StatusOr<Origin> ParseOrigin(absl::string_view text);

@@ -5,9 +5,11 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/conf/standby_minimums.h"
 #include "lib/engine/postgres/log_match.h"
 #include "lib/engine/postgres/scram.h"
 #include "lib/engine/postgres/source_follower.h"
@@ -64,6 +66,14 @@ Target SourceFollower::ArchiveTarget(const election::EngineRequest& op) const {
       .member = {.name = kTheSource, .db_address = archive_->Describe()}, .epoch = op.epoch, .site = op.site};
 }
 
+// The source's postgresql.parameters are not in its backups, so these limits would fall at the promotion.
+absl::Status SourceFollower::KeepLimits(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, instance_.binaries.ReadControlData(deadline));
+  const std::string path = instance_.dir.In("postgresql.conf");
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMaxConfBytes));
+  return AtomicWriteFile(path, AtLeast(text, control.minimums), {.mode = 0600});
+}
+
 absl::StatusOr<std::string> SourceFollower::CloneArchive(MonoTime deadline) {
   // New passwords would not be those of the roles in the copy.
   if (const absl::Status passwords = LoadPasswords(instance_.options).status(); !passwords.ok()) {
@@ -72,6 +82,7 @@ absl::StatusOr<std::string> SourceFollower::CloneArchive(MonoTime deadline) {
                                                       "); give this cluster the source's file"));
   }
   MAINSTAY_RETURN_IF_ERROR(follower_.Restore(ArchiveTarget({}), {}, {}, deadline));
+  MAINSTAY_RETURN_IF_ERROR(KeepLimits(deadline));
   return instance_.dir.SystemId();
 }
 
@@ -216,6 +227,7 @@ absl::Status SourceFollower::FollowArchive(const election::EngineRequest& op,
   MAINSTAY_RETURN_IF_ERROR(follower_.Restore(target, wal, lost, deadline));
   duty_.replayed = 0;
   archive_->Forget();
+  MAINSTAY_RETURN_IF_ERROR(KeepLimits(deadline));
   return Lead(op, deadline).status();
 }
 
@@ -288,9 +300,8 @@ absl::Status SourceFollower::AskArchive(const election::EngineRequest& op, elect
   findings->ends_clean = findings->ends_clean && duty_.replayed == sight.wal.end;
   if (!findings->ends_clean && BootClock().Now() < sight.grew_at + kStillWriting) {
     findings->obstacle =
-        "the source accepts writes, since its archive still grows; run `mainstay demote` there first. If it "
-        "has "
-        "just been lost, try again in 15 s";
+        "the source may accept writes, since its archive still grows or has not been watched for 15 s; "
+        "run `mainstay demote` there first. If it is lost, try again in 15 s";
   }
   return absl::OkStatus();
 }

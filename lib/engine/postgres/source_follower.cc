@@ -261,6 +261,13 @@ void SourceFollower::Report(election::DbReport* report) {
   const bool streaming = report->source.streaming && !moved && !answer.waits_for_any;
   report->source = answer.report;
   report->source.streaming = streaming;
+  if (report->writable && answer.report.state == election::SourceState::kClosed) {
+    // A Mainstay source does not show from where it streams.
+    const bool streams = answer.report.mainstay ? answer.receives : !answer.receivers.empty();
+    const char* remedy =
+        answer.report.mainstay ? "`mainstay status` there" : "its log and its primary_conninfo";
+    report->source.problem = streams ? "" : absl::StrCat("the source does not stream; see ", remedy);
+  }
   instance_.board.SetSourceAddress(answer.address.empty() ? absl::StrJoin(source.addresses, ",")
                                                           : answer.address);
   instance_.board.Track(

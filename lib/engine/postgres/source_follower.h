@@ -63,6 +63,7 @@ class SourceFollower {
   // source_by_archive.cc
   Target ArchiveTarget(const election::EngineRequest& op) const;
   absl::StatusOr<std::string> CloneArchive(MonoTime deadline);
+  absl::Status KeepLimits(MonoTime deadline);
   absl::Status FeedClosed(MonoTime deadline);
   void SetDuty(bool running);
   absl::StatusOr<ArchiveSight> FreshSight(MonoTime until, MonoTime deadline);

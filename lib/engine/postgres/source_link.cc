@@ -29,7 +29,8 @@ constexpr char kSourceState[] =
     " ARRAY(SELECT pg_catalog.current_setting(n) FROM pg_catalog.unnest($1::pg_catalog.text[]) n),"
     " (SELECT n FROM pg_catalog.unnest('{recovery_target,recovery_target_lsn,recovery_target_name,"
     "recovery_target_time,recovery_target_xid}'::pg_catalog.text[]) n"
-    " WHERE r.standby AND pg_catalog.current_setting(n) OPERATOR(pg_catalog.<>) '' LIMIT 1)"
+    " WHERE r.standby AND pg_catalog.current_setting(n) OPERATOR(pg_catalog.<>) '' LIMIT 1),"
+    " EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver)"
     " FROM (SELECT pg_catalog.pg_is_in_recovery() AS standby OFFSET 0) r";
 enum StateColumn : uint8_t {
   kItsSystemId,
@@ -40,7 +41,8 @@ enum StateColumn : uint8_t {
   kItsSyncNames,
   kItsConninfo,
   kItsLimits,
-  kItsTarget
+  kItsTarget,
+  kItReceives
 };
 
 // Only a server that runs can refuse a login or a handshake.
@@ -58,6 +60,7 @@ absl::StatusOr<SourceAnswer> ReadState(const Rows& rows) {
   report.state = rows.truth(0, kItsStandby) ? SourceState::kClosed : SourceState::kWritable;
   report.mainstay = !rows.text(0, kItsMember).empty();
   report.offset = rows.lsn(0, kItsEnd);
+  answer.receives = rows.truth(0, kItReceives);
   if (const std::string text = rows.text(0, kItsSite); !text.empty()) {
     const std::optional<election::Site> site = ParseSiteText(text);
     if (!site) return absl::FailedPreconditionError("its mainstay.site cannot be read: " + Cut(text, 100));

@@ -30,6 +30,7 @@ struct SourceAnswer {
   std::string system_id;
   bool holder = false;         // it accepts writes, or leads a Mainstay cluster that follows
   bool waits_for_any = false;  // synchronous_standby_names has a *, so that a follower would count
+  bool receives = false;       // it streams from some server
   std::string limits;          // its values of kStandbyLimits, as an array
   // Of all servers that answered, since in a cascade only one of them streams from this cluster:
   std::vector<std::string> receivers;  // the application_name with which each streams

@@ -226,14 +226,15 @@ absl::Status ServerUsers::SetSiteUsers(MonoTime deadline) {
   const std::string returns = kReturnPrefix + data_.cluster_id;
   const Shown shown{data_.cluster_id, guard_.Active().min_replicas, part_->site,
                     data_.replids.empty() ? "" : data_.replids.back(), data_.forks};
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const std::vector<Reply> replies,
-      server_.AskAll(
-          {SetUser(kSiteUser, SiteRules(PasswordHash(site), part_->holds)),
-           part_->holds ? SetUser(kShownUser, ShownRules(shown)) : Command{"ACL", "DELUSER", kShownUser},
-           part_->admits_return ? SetUser(returns, ReturnRules(PasswordHash(back)))
-                                : Command{"ACL", "DELUSER", returns}},
-          deadline));
+  std::vector<Command> commands = {
+      SetUser(kSiteUser, SiteRules(PasswordHash(site), part_->holds)),
+      part_->holds ? SetUser(kShownUser, ShownRules(shown)) : Command{"ACL", "DELUSER", kShownUser}};
+  if (!part_->admits_return || return_allowed_ == false) {
+    commands.push_back({"ACL", "DELUSER", returns});
+  } else if (return_allowed_.has_value()) {
+    commands.push_back(SetUser(returns, ReturnRules(PasswordHash(back))));
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, server_.AskAll(commands, deadline));
   for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
   return absl::OkStatus();
 }

@@ -58,6 +58,11 @@ class ServerUsers {
     part_ = part;
     own_.reset();
   }
+  // Whether the source could read this server's snapshot; else a full resync would empty it. Until that is known, nobody
+  // new is let in.
+  void AllowReturn(bool allowed) {
+    if (std::exchange(return_allowed_, allowed) != allowed) own_.reset();
+  }
   const std::optional<SitePart>& part() const { return part_; }  // nullopt: as an earlier agent left it
   bool LeadsStandbys() const { return part_.has_value() && part_->holds && part_->site.following; }
 
@@ -88,6 +93,7 @@ class ServerUsers {
   std::optional<AclUsers> sent_;    // the clients' users, as last sent to the server
   std::optional<NamedValues> own_;  // Mainstay's, as the server listed them when they were set
   std::optional<SitePart> part_;
+  std::optional<bool> return_allowed_;
   UserDrift drift_;
   MonoTime next_restore_;
   bool admits_backups_ = false;  // when `own_` was set

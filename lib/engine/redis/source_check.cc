@@ -68,14 +68,14 @@ bool Checker::Version() {
   }
   if (here.major == 0) {
     Add(Kind::kNotChecked, "The version here: neither this member's server nor its shim answers",
-        "The agent checks it before it copies");
+        "The agent checks it before it copies. A later version than the source's leaves no way back");
   } else if (!CanReplicate(here, there)) {
     Add(Kind::kProblem, absl::StrCat(here.ToString(), " here cannot read the data of ", there.ToString()),
         absl::StrCat("Run ", there.ToString(), " or a later version of it here"));
   } else if (!CanReplicate(there, here)) {
     Add(Kind::kWarning,
-        absl::StrCat(there.ToString(), " cannot read the snapshots or the newer commands of ",
-                     here.ToString(), ", so the source may stop following after a promotion"),
+        absl::StrCat(there.ToString(), " cannot follow ", here.ToString(),
+                     ", so there is no way back after a promotion"),
         "To keep the way back, move with the source's version and upgrade afterwards");
   }
   return true;
@@ -171,7 +171,9 @@ void Checker::Databases() {
 void Checker::Users() {
   const absl::StatusOr<Logins> here = ConfiguredLogins(settings_);
   if (!here.ok())
-    return Add(Kind::kNotChecked, absl::StrCat("The applications' users: ", here.status().message()), "");
+    return Add(Kind::kProblem,
+               absl::StrCat("The applications' users cannot be set up here: ", here.status().message()),
+               "Correct that, at the source too if it is about a password");
   const LoginGaps gaps = CompareLogins(source_.logins, *here);
   if (!gaps.missing.empty()) {
     Add(Kind::kWarning, absl::StrCat("These users of the source cannot log in here: ", Listed(gaps.missing)),
@@ -264,7 +266,9 @@ absl::StatusOr<Logins> ConfiguredLogins(const Settings& settings) {
   AclUsers users;
   if (!path.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::string text, read(path));
-    users = ReadUsersWithPasswords(path, text, read).users;
+    ParsedUsers parsed = ReadUsersWithPasswords(path, text, read);
+    if (!parsed.problems.empty()) return absl::FailedPreconditionError(parsed.problems.front().second);
+    users = std::move(parsed.users);
   }
   NamedValues hashed;
   for (const auto& [name, rules] : ClientUsers(users, !path.empty())) {
@@ -284,10 +288,12 @@ SourceCheckResult CheckSource(const Options& options, const Settings& settings, 
   SourceCheckResult result;
   for (const std::string& failure : source.failures) {
     const bool login = absl::StrContains(failure, "WRONGPASS") || absl::StrContains(failure, "NOPERM");
+    const bool renamed = absl::StrContains(failure, "unknown command");
     result.all.push_back(
         {source.address.empty() ? Kind::kProblem : Kind::kWarning,
          absl::StrCat("The source cannot be asked at ", failure),
-         !login ? "See source.address, source.tls, source.ca and source.cert"
+         renamed  ? "Undo the rename-command of it at the source"
+         : !login ? "See source.address, source.tls, source.ca and source.cert"
          : options.source.user.empty()
              ? "Run what `mainstay source prepare` prints there. A Mainstay cluster needs instead the same "
                "redis.replication_password_file, and a source.address of its own"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/log.h"
@@ -10,6 +11,7 @@
 #include "lib/base/wall_clock.h"
 #include "lib/engine/redis/info/history.h"
 #include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/source_check.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -18,6 +20,7 @@ using election::SourceState;
 
 constexpr Duration kFindTimeout = std::chrono::seconds(10);  // no probe runs meanwhile
 constexpr Duration kLinkTimeout = std::chrono::seconds(10);
+constexpr Duration kCopyPastStopInterval = std::chrono::minutes(10);  // each copy costs the source a fork
 
 std::string ProcessAndHistory(const SourceAnswer& source) {
   return absl::StrCat(source.info.server->run_id, " ", source.replication().replid);
@@ -63,8 +66,20 @@ bool SourceLink::Streams(const Info& info, const std::string& address) const {
          relay_.Is(r.primary_host, r.primary_port) && !info.persistence.value_or(PersistenceFacts{}).loading;
 }
 
-absl::StatusOr<Info> SourceLink::Stream(const SourceRelay::Order& order, MonoTime deadline) {
+absl::StatusOr<CommandNames> SourceLink::KnownCommands(MonoTime deadline) {
+  // The whole answer to COMMAND nests too deeply for hiredis from Redis 7 on, and 6.2 has no COMMAND LIST.
+  absl::StatusOr<Reply> listed = server_.Ask({"COMMAND", "LIST"}, deadline);
+  if (RedisCode(listed.status()) == "ERR") listed = server_.Ask({"COMMAND"}, deadline);
+  MAINSTAY_RETURN_IF_ERROR(listed.status());
+  CommandNames out;
+  for (const Reply& command : listed->items)
+    out.insert(absl::AsciiStrToLower(command.items.empty() ? command.text : command.items[0].text));
+  return out;
+}
+
+absl::StatusOr<Info> SourceLink::Stream(SourceRelay::Order order, MonoTime deadline) {
   const bool copies = !order.copy_run_id.empty();
+  MAINSTAY_ASSIGN_OR_RETURN(order.known, KnownCommands(std::min(deadline, BootClock().Now() + kLinkTimeout)));
   relay_.Follow(order);
   // The source may have to finish another snapshot first.
   const MonoTime until = copies ? deadline : std::min(deadline, BootClock().Now() + kLinkTimeout);
@@ -97,8 +112,8 @@ absl::StatusOr<Info> SourceLink::Copy(const SourceAnswer& source, const std::str
   DataWork work{"database.clone", absl::StrCat("from the source at ", source.address), false, {}, {}};
   const MonoTime began = BootClock().Now();
   if (options_.told) options_.told(work);
-  absl::StatusOr<Info> info =
-      Stream({source.address, site_id, source.info.server->run_id, source.replication().replid}, deadline);
+  absl::StatusOr<Info> info = Stream(
+      {source.address, site_id, source.info.server->run_id, source.replication().replid, {}}, deadline);
   if (!info.ok()) relay_.Silence();
   board_.SetActivity("");
   work.status = info.status();
@@ -145,12 +160,27 @@ absl::Status SourceLink::Diverged(const Info& own, const SourceAnswer& source,
       "--accept-loss`; to replace them with the source's, run `mainstay demote --accept-loss`"));
 }
 
+// Only a snapshot can bring the effect of the command before which the relay has stopped.
+absl::Status SourceLink::CopyPastStop(const absl::Status& stop, const Info& own, const SourceAnswer& source,
+                                      election::SourceFindings* findings) {
+  const std::string why = absl::StrCat("the source cannot be followed: ", stop.message());
+  if (BootClock().Now() < next_copy_past_stop_) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        why,
+        ". It is copied again every ten minutes; keep its clients from such commands, or undo the renaming"));
+  }
+  Log(LogLevel::kWarn, "redis", why);
+  return Diverged(own, source, findings);
+}
+
 absl::Status SourceLink::Discard(const election::EngineRequest& op, const Info& own,
                                  const SourceAnswer& source, MonoTime deadline) {
   if (std::exchange(judged_, "") != ProcessAndHistory(source))
     return absl::AbortedError("the source has changed since this cluster was allowed to discard");
   const ReplicationFacts history = OwnHistory(own);
   const std::optional<int64_t> shared = SharedOffset(history, source.replication(), source.forks);
+  if (absl::IsUnimplemented(relay_.state().failure))
+    next_copy_past_stop_ = BootClock().Now() + kCopyPastStopInterval;
   // The members keep the old data until the copy is complete, and then get it under the new term.
   MAINSTAY_RETURN_IF_ERROR(users_.KeepReplicationUser(0, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info copied, Copy(source, op.site.id, deadline));
@@ -183,10 +213,19 @@ absl::Status SourceLink::Follow(const election::EngineRequest& op, election::Sou
     MAINSTAY_ASSIGN_OR_RETURN(source, Find(deadline));
   }
   findings->source = source.report;
+  // A server flushes its data before it finds that it cannot read a snapshot.
+  const ServerVersion here = LocalServerOf(own).version, there = LocalServerOf(source.info).version;
+  if (!CanReplicate(here, there)) {
+    return absl::FailedPreconditionError(absl::StrCat(here.ToString(), " here cannot read the data of ",
+                                                      there.ToString(),
+                                                      " at the source; upgrade this cluster"));
+  }
   if (op.discard) return Discard(op, own, source, deadline);
+  if (const absl::Status stop = relay_.state().failure; absl::IsUnimplemented(stop))
+    return CopyPastStop(stop, own, source, findings);
   const ReplicationFacts history = OwnHistory(own);
   if (CanResume(source.replication(), history.replid, history.offset)) {
-    const absl::StatusOr<Info> streams = Stream({source.address, op.site.id, "", ""}, deadline);
+    const absl::StatusOr<Info> streams = Stream({source.address, op.site.id, "", "", {}}, deadline);
     if (streams.ok()) return position_.Commit(*streams, nullptr);
     if (!absl::IsOutOfRange(streams.status())) return streams.status();
   }
@@ -222,6 +261,10 @@ void SourceLink::Report(election::DbReport* report) {
   if (source.report.state == SourceState::kClosed && !source.report.mainstay && WasClosed(source))
     report->source.problem =
         "a promotion has closed the source, but did not finish. Run `mainstay promote` again";
+  if (source.writable > 1)
+    report->source.problem =
+        "Several servers of source.address accept writes, and this cluster gets those of one";
+  KeepWayBack(source, report);
   board_.SetSourceAddress(source.address.empty() ? absl::StrJoin(options_.source.addresses, ",")
                                                  : source.address);
 }

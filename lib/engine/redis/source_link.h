@@ -46,7 +46,10 @@ class SourceLink {
 
  private:
   bool Streams(const Info& info, const std::string& address) const;
-  absl::StatusOr<Info> Stream(const SourceRelay::Order& order, MonoTime deadline);
+  absl::StatusOr<Info> Stream(SourceRelay::Order order, MonoTime deadline);
+  absl::StatusOr<CommandNames> KnownCommands(MonoTime deadline);
+  absl::Status CopyPastStop(const absl::Status& stop, const Info& own, const SourceAnswer& source,
+                            election::SourceFindings* findings);
   ReplicationFacts OwnHistory(const Info& info) const;
   absl::Status Diverged(const Info& own, const SourceAnswer& source, election::SourceFindings* findings);
   absl::Status Discard(const election::EngineRequest& op, const Info& own, const SourceAnswer& source,
@@ -59,6 +62,8 @@ class SourceLink {
   bool FollowsUs(const SourceAnswer& source, const Info& own) const;
   std::string OtherPasswords(const SourceAnswer& source, bool leaving) const;
   std::string WhyNotClosable(const SourceAnswer& source, const Info& own) const;
+  std::string WhyNoWayBack(const SourceAnswer& source) const;
+  void KeepWayBack(const SourceAnswer& source, election::DbReport* report);
   absl::Status Close(SourceAnswer* source, MonoTime deadline);
   absl::Status ClosePaused(SourceSession& session, SourceAnswer* source, MonoTime deadline);
 
@@ -77,6 +82,7 @@ class SourceLink {
   SourceRelay relay_{options_};
   std::string
       judged_;  // the process and history of the source that the election was last told of as diverged
+  MonoTime next_copy_past_stop_;
   int64_t changes_ = -1;       // rdb_changes_since_last_save at the last probe
   int64_t last_write_ms_ = 0;  // when a probe last saw that number move
 };

@@ -54,8 +54,7 @@ std::string SourceLink::ReturnAddress() const {
 // Only this cluster knows that user. The address shows that no Sentinel has sent the source elsewhere since.
 bool SourceLink::WasClosed(const SourceAnswer& source) const {
   const ReplicationFacts& there = source.replication();
-  const auto user = source.parameters.find("masteruser");
-  if (user == source.parameters.end() || user->second != kReturnPrefix + data_.cluster_id) return false;
+  if (!source.returns) return false;
   return ParseHostPort(ReturnAddress()) ==
              HostPort{there.primary_host, static_cast<uint16_t>(there.primary_port)} ||
          !board_.NameOf(there.primary_host, there.primary_port).empty();
@@ -67,6 +66,43 @@ bool SourceLink::FollowsUs(const SourceAnswer& source, const Info& own) const {
     return std::count(sites.begin(), sites.end(), FormatSiteHost(source.report.site.id)) > 0;
   // A standby leader does not let it in yet.
   return WasClosed(source) && (source.replication().link_up || own.replication->role == Role::kReplica);
+}
+
+// Of a source that is not Mainstay, after the promotion. A replica skips what it rejects, and keeps the offset.
+std::string SourceLink::WhyNoWayBack(const SourceAnswer& source) const {
+  const ServerVersion there = LocalServerOf(source.info).version, &here = server_.version();
+  if (!CanReplicate(there, here)) {
+    return absl::StrCat(
+        there.ToString(), " cannot follow ", here.ToString(),
+        ", so the source is not let in, and keeps its last data. Stop it, and remove the section source");
+  }
+  if (const int64_t rejected = source.info.stats.value_or(StatsFacts{}).replication_errors; rejected > 0) {
+    return absl::StrCat("the source has rejected ", rejected,
+                        " replicated commands, so its data may differ; see CRITICAL in its log. Restart it "
+                        "without its data, or run CONFIG RESETSTAT there if those commands do not matter");
+  }
+  return "";
+}
+
+void SourceLink::KeepWayBack(const SourceAnswer& source, election::DbReport* report) {
+  std::optional<HostPort> return_to;
+  if (!source.address.empty() && !source.report.mainstay && server_.version().major != 0) {
+    const bool can_read = CanReplicate(LocalServerOf(source.info).version, server_.version());
+    users_.AllowReturn(can_read);
+    if (report->writable && source.report.state == SourceState::kClosed) {
+      std::string& problem = report->source.problem;
+      problem = WhyNoWayBack(source);
+      if (problem.empty() && !(WasClosed(source) && source.replication().link_up))
+        problem = "the source does not stream from this cluster; see its log, and source.return_address";
+      // Without an address of its own, the source still asks the member that was the primary before.
+      if (can_read && WasClosed(source) && options_.source.return_address.empty())
+        return_to = ParseHostPort(options_.db_address);
+    }
+  }
+  if (report->writable && source.report.mainstay && source.report.state == SourceState::kClosed &&
+      !data_.replids.empty() && source.replication().replid != data_.replids.back())
+    report->source.problem = "the other site does not follow this cluster; see `mainstay status` there";
+  watch_.ReturnTo(std::move(return_to));
 }
 
 // `leaving`: the applications are to move from here to the source.
@@ -126,7 +162,7 @@ absl::Status SourceLink::ClosePaused(SourceSession& session, SourceAnswer* sourc
   };
   absl::Status closed = close();
   if (closed.ok()) {
-    source->parameters["masteruser"] = user;
+    source->returns = true;
     source->report.state = SourceState::kClosed;
     source->report.offset = ToPosition(source->replication().offset);
     return closed;
@@ -178,6 +214,9 @@ absl::Status SourceLink::Ask(const election::EngineRequest& op, election::Source
   if (!own.server.has_value()) return absl::InternalError("INFO names no server");
   const bool leads = users_.LeadsStandbys(), answers = !source.address.empty();
   if (answers) findings->obstacle = OtherPasswords(source, !leads);
+  if (answers && !leads && !source.report.mainstay && source.report.state == SourceState::kClosed &&
+      findings->obstacle.empty())
+    findings->obstacle = WhyNoWayBack(source);
   if (answers && leads && !source.report.mainstay) {
     if (source.sentinels > 0) {
       findings->obstacle =

@@ -61,7 +61,7 @@ class SourceRelay::Link {
   absl::StatusOr<std::string> Resync(const Order& order, const Command& psync);
   absl::StatusOr<std::string> AwaitPsyncAnswer();
   absl::Status Acknowledge();
-  absl::Status Relay(std::string bytes);
+  absl::Status Relay(StreamGate gate, std::string bytes);
   void Note(Step step, absl::Status failure);
 
   Shared& shared_;
@@ -193,7 +193,7 @@ absl::StatusOr<std::string> SourceRelay::Link::Resync(const Order& order, const 
   if (!version_.empty() && info.server->valkey) hello.push_back(version_);  // optional
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies, source_.CallAll(hello, deadline));
   MAINSTAY_RETURN_IF_ERROR(ToStatus(replies[0]));
-  MAINSTAY_RETURN_IF_ERROR(source_.Send({psync}, deadline));
+  MAINSTAY_RETURN_IF_ERROR(source_.Send({may_copy ? Command{"PSYNC", "?", "-1"} : psync}, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(std::string bytes, AwaitPsyncAnswer());
   const bool copies = absl::StartsWith(bytes, "+FULLRESYNC ");
   if (copies && !may_copy) return needs_copy;
@@ -202,7 +202,7 @@ absl::StatusOr<std::string> SourceRelay::Link::Resync(const Order& order, const 
       absl::StrCat("it answers PSYNC with ", Cut(bytes.substr(0, bytes.find('\r')), 200)));
 }
 
-absl::Status SourceRelay::Link::Relay(std::string bytes) {
+absl::Status SourceRelay::Link::Relay(StreamGate gate, std::string bytes) {
   for (;;) {
     if (!bytes.empty()) {
       const std::lock_guard<std::mutex> guard(shared_.mutex);
@@ -210,7 +210,8 @@ absl::Status SourceRelay::Link::Relay(std::string bytes) {
     }
     if (shared_.changed.cancelled() || shared_.stop.cancelled())
       return absl::CancelledError("there is a new order");
-    MAINSTAY_RETURN_IF_ERROR(ToServer(bytes));
+    MAINSTAY_RETURN_IF_ERROR(ToServer(absl::string_view(bytes).substr(0, gate.Pass(bytes))));
+    MAINSTAY_RETURN_IF_ERROR(gate.stop());
     MAINSTAY_RETURN_IF_ERROR(Acknowledge());
     bytes.clear();
     MAINSTAY_RETURN_IF_ERROR(source_.ReadRaw(&bytes, In(kRelaySlice)));
@@ -236,8 +237,9 @@ absl::Status SourceRelay::Link::Serve() {
     absl::StatusOr<std::string> answer = Resync(order, psync);
     Note(answer.ok() ? Step::kRelays : Step::kSilent, answer.status());
     if (answer.ok()) {
-      absl::Status ended = Relay(*std::move(answer));
-      Note(Step::kOrdered, absl::OkStatus());
+      absl::Status ended = Relay(StreamGate(order.known), *std::move(answer));
+      const bool stops = absl::IsUnimplemented(ended);
+      Note(stops ? Step::kSilent : Step::kOrdered, stops ? ended : absl::OkStatus());
       return ended;
     }
     source_ = SourceSession();

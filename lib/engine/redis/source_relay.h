@@ -2,6 +2,7 @@
 // loopback for its primary. The server could connect by itself, but then:
 // - it would accept any full resync, even that of a source which restarted empty;
 // - it would verify no name in the source's certificate;
+// - it would skip the commands that it does not know (info/stream_gate.h);
 // - its acknowledgements would satisfy WAIT, and the source's Sentinels would find and promote it;
 // - without a link it would refuse its own replicas. So while there is no source, the relay is a silent primary.
 // The stream itself passes unchanged, so that ids and offsets stay the source's.
@@ -17,6 +18,7 @@
 #include "lib/base/thread.h"
 #include "lib/engine/host_port.h"
 #include "lib/engine/redis/conf/options.h"
+#include "lib/engine/redis/info/stream_gate.h"
 
 namespace mainstay::engine::redis {
 
@@ -25,15 +27,17 @@ class SourceRelay {
   struct Order {
     std::string address;  // "": be a silent primary
     std::string site_id;
-    // Allows one full resync, from this process while it has this history.
+    // Asks for one full resync, from this process while it has this history.
     std::string copy_run_id, copy_replid;
+    CommandNames known;  // to the local server
   };
   enum class Step : uint8_t { kSilent, kOrdered, kRelays };
   struct State {
     Step step = Step::kSilent;
     std::string address;
-    absl::Status failure;  // that ended the last order. OutOfRange: only a full resync would do
-    MonoTime heard_at;     // the last bytes from the source
+    // That ended the last order. OutOfRange: only a full resync would do. Unimplemented: the gate's stop.
+    absl::Status failure;
+    MonoTime heard_at;  // the last bytes from the source
   };
 
   explicit SourceRelay(const Options& options);

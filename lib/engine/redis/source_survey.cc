@@ -40,7 +40,8 @@ absl::Status AskForeign(SourceSession& session, SourceAnswer* out, MonoTime dead
 auto RankOf(const SourceAnswer& a, const std::string& replid) {
   const ReplicationFacts& r = a.replication();
   const bool related = !replid.empty() && (r.replid == replid || r.replid2 == replid);
-  return std::tuple(a.report.state == SourceState::kWritable, a.holder, related, r.link_up, r.offset);
+  return std::tuple(a.report.state == SourceState::kWritable, a.holder, a.returns, related, r.link_up,
+                    r.offset);
 }
 
 }  // namespace
@@ -71,6 +72,7 @@ absl::StatusOr<SourceAnswer> SourceSurvey::AskOne(const std::string& address, co
   out.holder = writable;
   if (!out.report.mainstay) {
     MAINSTAY_RETURN_IF_ERROR(AskForeign(session, &out, deadline));
+    out.returns = out.parameters["masteruser"] == kReturnPrefix + cluster_id;
   } else if (const std::optional<Shown> shown = ReadShown(users); shown.has_value()) {
     if (shown->cluster_id == cluster_id)
       return absl::FailedPreconditionError("it is a member of this same cluster; correct source.address");

@@ -30,6 +30,7 @@ struct SourceAnswer {
   Forks forks;  // if it is Mainstay's
   // Unless it is Mainstay's:
   NamedValues parameters;  // a few
+  bool returns = false;    // it has the login that a promotion of this cluster gave it
   int64_t sentinels = 0;   // that are connected to any of the servers, or were so just now
 
   const ReplicationFacts& replication() const { return *info.replication; }  // needs an address

@@ -4,6 +4,8 @@
 #include <mutex>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "lib/base/log.h"
 #include "lib/base/result.h"
 
 namespace mainstay::engine::redis {
@@ -14,6 +16,23 @@ constexpr Duration kRefusedInterval = std::chrono::seconds(5);  // each refusal 
 constexpr Duration kRoundTimeout = std::chrono::seconds(25);
 constexpr Duration kAnswerOutdated = std::chrono::seconds(30);
 
+void SendHome(SourceSession& session, const SourceAnswer& source, const HostPort& to) {
+  const ReplicationFacts& r = source.replication();
+  if (r.role != Role::kReplica || to == HostPort{r.primary_host, static_cast<uint16_t>(r.primary_port)})
+    return;
+  const MonoTime deadline = BootClock().Now() + std::chrono::seconds(3);
+  absl::Status sent = session.Call({"REPLICAOF", to.host, absl::StrCat(to.port)}, deadline).status();
+  if (sent.ok() && !source.info.server->config_file.empty())
+    sent = session.Call({"CONFIG", "REWRITE"}, deadline).status();
+  static LogLimiter limiter(std::chrono::minutes(1));
+  if (uint64_t held = 0; sent.ok()) {
+    Log(LogLevel::kInfo, "redis", "told the source to follow this primary", {{"source", source.address}});
+  } else if (limiter.Allow(BootClock().Now(), &held)) {
+    Log(LogLevel::kWarn, "redis", "the source could not be told for good to follow this primary",
+        {{"error", sent}});
+  }
+}
+
 }  // namespace
 
 struct SourceWatch::Shared {
@@ -23,6 +42,7 @@ struct SourceWatch::Shared {
   std::condition_variable wake;
   bool due = false, stop = false;
   std::string cluster_id, replid;
+  std::optional<HostPort> return_to;
   SourceAnswer last;
 };
 
@@ -49,8 +69,10 @@ void SourceWatch::Run(Shared* shared) {
   while (!shared->stop) {
     shared->due = false;
     const std::string cluster_id = shared->cluster_id, replid = shared->replid;
+    const std::optional<HostPort> return_to = std::exchange(shared->return_to, std::nullopt);
     lock.unlock();
     SourceAnswer answer = survey.Ask(cluster_id, replid, BootClock().Now() + kRoundTimeout);
+    if (return_to.has_value() && answer.returns) SendHome(survey.session(answer.address), answer, *return_to);
     const bool refused = answer.report.state == election::SourceState::kRefusing;
     lock.lock();
     shared->last = std::move(answer);
@@ -66,6 +88,11 @@ void SourceWatch::Set(const std::string& cluster_id, const std::string& replid) 
   }
   shared_->cluster_id = cluster_id;
   shared_->replid = replid;
+}
+
+void SourceWatch::ReturnTo(std::optional<HostPort> address) {
+  const std::lock_guard<std::mutex> guard(shared_->mutex);
+  shared_->return_to = std::move(address);
 }
 
 void SourceWatch::Soon() {

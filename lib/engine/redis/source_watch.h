@@ -6,9 +6,11 @@
 #define MAINSTAY_LIB_ENGINE_REDIS_SOURCE_WATCH_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "lib/base/thread.h"
+#include "lib/engine/host_port.h"
 #include "lib/engine/redis/source_survey.h"
 
 namespace mainstay::engine::redis {
@@ -21,6 +23,8 @@ class SourceWatch {
   SourceWatch& operator=(const SourceWatch&) = delete;
 
   void Set(const std::string& cluster_id, const std::string& replid);  // as for SourceSurvey::Ask
+  // A source that this cluster has closed is told to follow this address, if it follows another.
+  void ReturnTo(std::optional<HostPort> address);
   void Soon();
   SourceAnswer Last() const;
   // The answer of a survey that begins after this call.

@@ -279,8 +279,9 @@ struct SourceView {
   election::SourceState state = election::SourceState::kUnreachable;
   bool streaming = false;  // this member streams from it: only a standby leader does
   std::optional<uint64_t>
-      lag_bytes;         // of this member behind it; absent: unknown, or the cluster does not follow
-  bool archive = false;  // as in election::SourceReport
+      lag_bytes;          // of this member behind it; absent: unknown, or the cluster does not follow
+  bool promoted = false;  // the present term began with `mainstay promote`
+  bool archive = false;   // as in election::SourceReport
   int64_t archived_ms = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
+#include "absl/strings/str_cat.h"
 #include "lib/backup/postgres/site_notes.h"
 #include "lib/base/result.h"
 #include "test/unit/backup/archiver_fixture.h"
@@ -131,12 +132,49 @@ TEST_F(WalFeedTest, ATimelineCountsOnceItHasWal) {
   EXPECT_TRUE(Local(2, kFirst) == Padded(Bytes(kFirst, 200'000)));
 }
 
+TEST_F(WalFeedTest, AFormerTimelineGetsItsEndFromTheNextOne) {
+  PutWal(1, kFirst, kLocalEnd - kFirst);
+  PutFork(kLocalEnd + 800);
+  PutWal(2, kFirst, 200'000);
+  ExpectRound(Kind::kFollows, kFirst + 200'000);
+  EXPECT_TRUE(Local(1, kFirst) == Padded(Bytes(kFirst, kLocalEnd + 800 - kFirst)));
+
+  Put(HistoryObject(3), absl::StrCat("1\t", engine::postgres::FormatLsn(kLocalEnd + 800), "\tno reason\n2\t",
+                                     engine::postgres::FormatLsn(kFirst + kSize + 400), "\tno reason\n"));
+  PutWal(2, kFirst, kSize);
+  PutWal(3, kFirst + kSize, 5000);
+  ExpectRound(Kind::kFollows, kFirst + kSize + 5000);
+  EXPECT_TRUE(Local(2, kFirst + kSize) == Padded(Bytes(kFirst + kSize, 400)));
+}
+
+TEST_F(WalFeedTest, AMajorUpgradeOfTheSourceEndsTheFollowing) {
+  PutWal(1, kFirst, 200'000);
+  ExpectRound(Kind::kFollows, kFirst + 200'000);
+  PutWal(1, kFirst, 210'000);
+  info_ = {.cluster = "pg",
+           .id = "20260101t000001z_0001",
+           .system_id = "9999",
+           .server_version = 180006,
+           .segment = kSize,
+           .created_ms = info_.created_ms + 1000,
+           .former = info_.id,
+           .former_system_id = "7312"};
+  Put("archive.json", ToJson(info_));
+  ExpectRound(Kind::kFollows, kFirst + 210'000);
+  EXPECT_FALSE(feed_.fit().whole);
+  ExpectRound(Kind::kWaits, kFirst + 210'000);
+  EXPECT_THAT(feed_.fit().why, HasSubstr("has run PostgreSQL 18 since"));
+}
+
 TEST_F(WalFeedTest, ATimelineThatForksEarlierIsKeptFromTheServer) {
   PutFork(kLocalEnd - 8);
   PutWal(2, kFirst, 200'000);
   ExpectRound(Kind::kForked, kLocalEnd);
   EXPECT_EQ(feed_.fit().shared, kLocalEnd - 8);
   EXPECT_FALSE(ReadFile(wal_.path() + "/00000002.history", 100).ok());
+  PutWal(2, kFirst, 210'000);
+  ExpectRound(Kind::kForked, kLocalEnd);
+  EXPECT_EQ(feed_.fit().end, kFirst + 210'000);
 }
 
 TEST_F(WalFeedTest, AnEarlierArchiveLeadsToTheNewestButNotBeyondItsFork) {

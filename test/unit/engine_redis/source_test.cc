@@ -2,10 +2,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/engine/redis/conf/site_users.h"
 #include "lib/engine/redis/info/history.h"
 #include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/info/stream_gate.h"
 #include "lib/engine/redis/info/versions.h"
 
 namespace mainstay::engine::redis {
@@ -102,6 +104,23 @@ TEST(RedisSource, AFollowingSiteIsNoReplica) {
   EXPECT_THAT(info->replication->replicas, IsEmpty());
   EXPECT_EQ(info->replication->connected_replicas, 0);
   EXPECT_THAT(info->replication->sites, ElementsAre(FormatSiteHost("ab")));
+}
+
+TEST(RedisSource, TheStreamStopsBeforeAnUnknownCommand) {
+  const std::string bad = "*1\r\n$7\r\nxsecret\r\n", mark(40, 'm');
+  const std::string good = "*1\r\n$4\r\nPING\r\n\n*3\r\n$3\r\nset\r\n$0\r\n\r\n$17\r\n" + bad + "\r\n";
+  for (const std::string& head : {std::string("+CONTINUE id\r\n"), "+FULLRESYNC id 1\r\n\n\n$17\r\n" + bad,
+                                  "+FULLRESYNC id 1\r\n$EOF:" + mark + "\r\n" + bad + mark}) {
+    const std::string fine = head + good;
+    for (size_t cut = 0; cut <= fine.size(); ++cut) {
+      StreamGate gate({"ping", "set"});
+      ASSERT_EQ(gate.Pass(fine.substr(0, cut)), cut);
+      ASSERT_TRUE(gate.stop().ok()) << gate.stop();
+      ASSERT_EQ(gate.Pass(absl::StrCat(fine.substr(cut), bad, good)), fine.size() - cut) << head << cut;
+      ASSERT_THAT(std::string(gate.stop().message()), ::testing::HasSubstr("(xse...)"));
+      ASSERT_EQ(gate.Pass(good), 0U);
+    }
+  }
 }
 
 }  // namespace

@@ -142,8 +142,9 @@ absl::Status MakeBackup::CheckArchive(const ArchiveInfo& archive) {
 absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& backup,
                                   const ProgressCallback& tell) {
   const MonoTime until = BootClock().Now() + options_.wal_patience;
-  BackupProgress progress{absl::StrCat("waiting for the WAL up to ", engine::postgres::FormatLsn(backup.end)),
-                          backup.bytes(), backup.stored_bytes()};
+  const std::string waits =
+      absl::StrCat("waiting for the WAL up to ", engine::postgres::FormatLsn(backup.end));
+  BackupProgress progress{waits, backup.bytes(), backup.stored_bytes()};
   uint64_t have = backup.start;
   for (uint32_t timeline = backup.timeline;;) {
     MAINSTAY_ASSIGN_OR_RETURN(WalIndex wal, WalIndex::Read(store_, archive, have, backup.timeline, until));
@@ -158,6 +159,11 @@ absl::Status MakeBackup::AwaitWal(const ArchiveInfo& archive, const BackupInfo& 
     if (chain.end >= backup.end && timeline >= backup.end_timeline) return absl::OkStatus();
     have = std::max(have, chain.end - chain.end % archive.segment);
     MAINSTAY_RETURN_IF_ERROR(CheckArchive(archive));
+    // A standby's backup begins at its last restartpoint, which may lie before a gap.
+    progress.doing =
+        chain.missing.empty() || !backup.from_standby
+            ? waits
+            : absl::StrCat(waits, "; if ", chain.missing, " stays missing, back up on the primary");
     tell(progress);
     const absl::Status slept = canceller_.Sleep(kBackupPollInterval, until);
     if (absl::IsCancelled(slept)) return slept;

@@ -111,6 +111,7 @@ constexpr Place<StatsFacts> kStats[] = {
     Number("total_net_repl_output_bytes", &StatsFacts::net_repl_output),
     Number("latest_fork_usec", &StatsFacts::fork_usec),
     Number("total_error_replies", &StatsFacts::errors),
+    Number("unexpected_error_replies", &StatsFacts::replication_errors),
 };
 constexpr Place<ReplicationFacts> kReplication[] = {
     Text("master_replid", &ReplicationFacts::replid),

@@ -101,6 +101,7 @@ struct StatsFacts {
   int64_t net_input = 0, net_output = 0, net_repl_input = 0, net_repl_output = 0;
   int64_t fork_usec = 0;  // how long the latest fork blocked the server
   int64_t errors = 0;
+  int64_t replication_errors = 0;  // commands of its primary, its replicas or its AOF that failed
 };
 
 // A replica as its primary sees it. `offset` is what it acknowledged, once a second.
