@@ -34,7 +34,7 @@ echo checked
   --no-role-passwords --quote-all-identifiers --no-sync -f schema.sql
 "$bin/pg_ctl" -s -w -D . -l server.log start -o "-b -p $new_port -h '' -k '$sockets' -c unix_socket_permissions=0700"
 sed '1,/^-- Roles$/{/^DROP /d;}' schema.sql |
-  "$bin/psql" -X -w -b -h "$sockets" -p "$new_port" -U "$user" -d postgres -v ON_ERROR_STOP=1 >restore.log
+  PGOPTIONS='-c default_transaction_read_only=off' "$bin/psql" -X -w -b -h "$sockets" -p "$new_port" -U "$user" -d postgres -v ON_ERROR_STOP=1 >restore.log
 echo restored
 while sleep 1; do :; done
 )sh";

@@ -144,6 +144,8 @@ absl::Status Client::RemoveStale(const std::string& dir, MonoTime deadline) {
   request.args = {dir};
   MAINSTAY_ASSIGN_OR_RETURN(const ToolResult result, RunTool(request, nullptr, deadline));
   if (result.ok()) return absl::OkStatus();
+  if (result.end == ToolEnd::kDeadline)
+    return absl::DeadlineExceededError(absl::StrCat("removing ", dir, " has not ended yet"));
   return absl::InternalError(
       absl::StrCat("removing ", dir, " failed (", result.Describe(), "): ", result.err));
 }

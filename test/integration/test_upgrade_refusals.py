@@ -13,7 +13,7 @@ from upgrade_cluster import UpgradeCase, UpgradeCluster
 class Refusals(UpgradeCase):
     @classmethod
     def setUpClass(cls):
-        cls.c = UpgradeCluster(2, old="14", overrides={"postgresql/parameters/wal_level": "logical"})
+        cls.c = UpgradeCluster(2, old="14", overrides={"postgresql/parameters/wal_level": "logical", "postgresql/parameters/max_prepared_transactions": "1"})
         cls.addClassCleanup(cls.c.close)
         cls.c.begin()
 
@@ -52,6 +52,10 @@ class Refusals(UpgradeCase):
         configure("10")
         self.addCleanup(configure, None)
         self.assert_both_refuse('unrecognized configuration parameter "vacuum_defer_cleanup_age".*postgresql.parameters')
+
+    def test_a_prepared_transaction(self):
+        self.sql("BEGIN; PREPARE TRANSACTION 'order 7'", "ROLLBACK PREPARED 'order 7'")
+        self.assert_refused(self.c, because="prepared: 'order 7' in app. End them with COMMIT PREPARED")
 
     def test_a_logical_slot(self):
         self.sql("SELECT pg_create_logical_replication_slot('consumer', 'test_decoding')", "SELECT pg_drop_replication_slot('consumer')")

@@ -40,10 +40,17 @@ class Versions(UpgradeCase):
 
     def test_13_with_large_segments_and_no_hold(self):
         initdb = ["--locale=C.UTF-8", "--encoding=UTF8", "--wal-segsize=64"]
-        self.upgraded_whole(self.cluster(old="13", overrides={"upgrade/hold": "0s", "postgresql/initdb": initdb}).begin())
+        c = self.cluster(old="13", overrides={"upgrade/hold": "0s", "postgresql/initdb": initdb}).begin()
+        # A parameter that the new version lacks, where the primary's rehearsal cannot see it.
+        next(m for m in c.members if m is not c.primary()).superuser("ALTER SYSTEM SET operator_precedence_warning = off")
+        self.upgraded_whole(c)
 
-    def test_14_of_two_members_in_strict_durability(self):
-        self.upgraded_whole(self.cluster(2, old="14", durability="strict").begin())
+    def test_14_of_two_members_in_strict_durability_with_a_frozen_database(self):
+        c = self.cluster(2, old="14", durability="strict").begin()
+        c.primary().superuser("CREATE DATABASE frozen")
+        c.primary().superuser("CREATE TABLE kept AS SELECT 1; ALTER DATABASE frozen SET default_transaction_read_only = on", "frozen")
+        self.upgraded_whole(c)
+        self.assertEqual(c.primary().superuser("SELECT *, current_setting('transaction_read_only') FROM kept", "frozen"), "1|on")
 
     def test_16_with_a_tablespace_and_a_volume_for_wal(self):
         c = self.cluster(old="16", overrides={"upgrade/hold": "0s"})

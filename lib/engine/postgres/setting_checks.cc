@@ -55,10 +55,10 @@ absl::Status PostgresEngine::CheckOverrides(std::vector<std::string>* problems, 
     const SettingSource source{bytes(0), bytes(1), bytes(2)};
     if (source.name == "synchronous_commit")
       remote_apply_ = absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(source.value), "remote_apply");
-    // SettingsReview reports errors in Mainstay's own file.
+    // SettingsReview reports errors in Mainstay's own file. An error without a file is a pending restart.
     if (rows.null(i, 4) || absl::EndsWith(source.file, kConfName)) {
       sources.push_back(source);
-    } else if (problems->size() < kMaxOfAKind) {
+    } else if (!source.file.empty() && problems->size() < kMaxOfAKind) {
       problems->push_back(absl::StrCat("The server refuses line ", rows.number(i, 3), " of ",
                                        Readable(source.file), " (", Readable(bytes(4)),
                                        "), so it may not reload or start again. Correct that line"));

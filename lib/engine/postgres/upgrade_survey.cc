@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/result.h"
+#include "lib/base/strings.h"
 #include "lib/engine/postgres/collation_check.h"
 #include "lib/engine/postgres/sql/risks.h"
 #include "lib/engine/postgres/sql/session_options.h"
@@ -22,7 +23,8 @@ constexpr char kClusterFormat[] =
     "temporary),"
     " (SELECT string_agg(slot_name, ', ') FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT "
     "temporary"
-    " AND slot_name !~ '^(ms|mainstay)_'), (SELECT string_agg(subname, ', ') FROM pg_subscription)"
+    " AND slot_name !~ '^(ms|mainstay)_'), (SELECT string_agg(subname, ', ') FROM pg_subscription),"
+    " (SELECT string_agg(format('%L in %I', gid, database), ', ') FROM pg_prepared_xacts)"
     " FROM pg_database WHERE datname = 'template0'";
 enum FormatColumn : int {
   kInstaller,
@@ -33,7 +35,8 @@ enum FormatColumn : int {
   kSegmentBytes,
   kLogicalSlotNames,
   kUsersSlotNames,
-  kSubscriptionNames
+  kSubscriptionNames,
+  kPreparedNames
 };
 
 constexpr char kCatalogBytes[] =
@@ -75,6 +78,11 @@ void JudgeFormat(const Rows& rows, const LocalServer& live, UpgradeSurvey* surve
     survey->problems.push_back(
         absl::StrCat("The subscriptions ", Readable(rows.text(0, kSubscriptionNames)),
                      " would lose their position. Drop them, and create them again afterwards."));
+  }
+  if (!rows.null(0, kPreparedNames)) {
+    survey->problems.push_back(
+        absl::StrCat("These transactions are prepared: ", Cut(Readable(rows.text(0, kPreparedNames)), 400),
+                     ". End them with COMMIT PREPARED or ROLLBACK PREPARED."));
   }
   if (!rows.null(0, kUsersSlotNames)) {
     survey->notes.push_back(absl::StrCat("The physical slots ", rows.text(0, kUsersSlotNames),

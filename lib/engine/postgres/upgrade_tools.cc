@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "lib/base/file.h"
@@ -96,7 +97,8 @@ absl::Status Interruption(const absl::StatusOr<shim::ToolResult>& result) {
     return absl::AbortedError("the shim is busy with another program, such as a dump");
   if (!result.ok()) return result.status();
   if (result->end == shim::ToolEnd::kExited) return absl::OkStatus();
-  return absl::AbortedError(absl::StrCat("it was interrupted: ", result->Describe()));
+  return absl::AbortedError(
+      absl::StrCat("it was interrupted (", result->Describe(), "), as by a restart or a restore; try again"));
 }
 
 }  // namespace
@@ -140,7 +142,11 @@ absl::Status UpgradeFailure(const absl::StatusOr<shim::ToolResult>& result, cons
     return absl::FailedPreconditionError(Readable(RestoreFailure(result->err, dir)));
   std::vector<std::string> evidence;
   GatherEvidence(dir, 0, &evidence);
-  const std::string found = Cut(absl::StrJoin(evidence, "; "), kMaxEvidence);
+  // The settings in `dir` are copies of those in the data directory.
+  const std::string data_dir = dir.substr(0, dir.rfind(".mainstay."));
+  const std::string found =
+      Cut(absl::StrReplaceAll(absl::StrJoin(evidence, "; "), {{"in file \"" + dir, "in file \"" + data_dir}}),
+          kMaxEvidence);
   const bool setting =
       absl::StrContains(found, "configuration file") || absl::StrContains(found, "could not access file");
   if (setting && !absl::StrContains(found, "In database")) {

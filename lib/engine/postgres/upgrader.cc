@@ -139,6 +139,8 @@ void Upgrader::Report(const shim::State& state, election::DbReport* report) {
 
 absl::Status Upgrader::RemoveLeftovers(const election::DbReport& report, MonoTime deadline) {
   if (!background_.LastRehearsal().running) MAINSTAY_RETURN_IF_ERROR(RemovePath(dir_.Rehearsal(), deadline));
+  // A standby's cloner began to remove it, and does not go on after a promotion.
+  if (report.writable) MAINSTAY_RETURN_IF_ERROR(RemovePath(dir_.Removed(), deadline));
   if (report.programs.previous != 0) MAINSTAY_RETURN_IF_ERROR(RetireFormer(dir_));
   // Complete ones wait for the election.
   if (UpgradedId(dir_).empty()) MAINSTAY_RETURN_IF_ERROR(RemoveOtherMajor(dir_, dir_.Upgraded(), deadline));
@@ -155,7 +157,7 @@ void Upgrader::Upkeep(const election::DbReport& report, MonoTime deadline) {
       RemoveLeftovers(report, std::min(deadline, now + std::chrono::milliseconds(200)));
   if (!absl::IsDeadlineExceeded(removed)) {
     next_upkeep_ = now + std::chrono::seconds(10);
-    board_.Track("The files of an upgrade cannot be removed and take up room", removed);
+    board_.Track("Files that are no longer needed cannot be removed and take up room", removed);
   }
   const bool analyze = report.writable && Exists(dir_.path() + kAnalyzeFile);
   board_.Track("The upgraded databases cannot be analyzed, so queries may be slow",

@@ -50,6 +50,7 @@ class Upgrader {
   // upgrader_standby.cc
   absl::StatusOr<PrimaryInfo> AwaitPrimary(const Target& target, std::unique_ptr<Connection>* session,
                                            MonoTime deadline);
+  absl::Status MendSettings(Connection* session, MonoTime deadline);
   absl::Status LinkOwnFiles(Connection* session, const Target& target, MonoTime deadline);
   absl::Status FetchKit(Connection* session, MonoTime deadline);
   absl::Status StopAt(const KitHeader& kit, MonoTime deadline);

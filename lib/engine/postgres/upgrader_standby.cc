@@ -22,13 +22,14 @@ using std::chrono::seconds;
 
 constexpr size_t kKitFetchBytes = 512 << 10;
 
-// "" at the kit's end, or if there is none.
-absl::StatusOr<std::string> ReadKitAt(Connection* session, uint64_t offset, size_t bytes, MonoTime deadline) {
+// "" at the file's end, or if there is none.
+absl::StatusOr<std::string> ReadPrimarysFile(Connection* session, const char* name, uint64_t offset,
+                                             size_t bytes, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
       session->Query(
           "SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file($1, $2::int8, $3::int8, true), 'hex')",
-          {kKitName, std::to_string(offset), std::to_string(bytes)},
+          {name, std::to_string(offset), std::to_string(bytes)},
           std::min(deadline, BootClock().Now() + seconds(30))));
   return absl::HexStringToBytes(rows.view(0, 0));
 }
@@ -61,7 +62,8 @@ absl::Status Upgrader::FetchKit(Connection* session, MonoTime deadline) {
   const UniqueFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!file.valid()) return ErrnoStatus(errno, "creating", path);
   for (uint64_t offset = 0;; offset += kKitFetchBytes) {
-    MAINSTAY_ASSIGN_OR_RETURN(const std::string piece, ReadKitAt(session, offset, kKitFetchBytes, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string piece,
+                              ReadPrimarysFile(session, kKitName, offset, kKitFetchBytes, deadline));
     MAINSTAY_RETURN_IF_ERROR(WriteFd(file.get(), piece, path));
     if (piece.size() < kKitFetchBytes) return absl::OkStatus();
   }
@@ -94,6 +96,27 @@ absl::Status Upgrader::StopAt(const KitHeader& kit, MonoTime deadline) {
   return stopped_there();
 }
 
+// Only the primary's settings were rehearsed. If the new version refuses this member's, it takes those, as a clone does.
+absl::Status Upgrader::MendSettings(Connection* session, MonoTime deadline) {
+  shim::ToolRequest request;
+  request.tool = shim::Tool::kPostgresC;
+  request.args = {"-D", dir_.Upgraded(), "-C", "port"};
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult own, shim_.RunTool(request, nullptr, deadline));
+  if (own.ok()) return absl::OkStatus();
+  if (own.end != shim::ToolEnd::kExited)
+    return absl::AbortedError(absl::StrCat("reading the settings: ", own.Describe()));
+  Log(LogLevel::kWarn, "postgres",
+      "the new version refuses this member's settings: taking the primary's files", {{"error", own.err}});
+  for (const char* name : {"postgresql.conf", "postgresql.auto.conf"}) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string text,
+                              ReadPrimarysFile(session, name, 0, kMaxConfBytes, deadline));
+    MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(absl::StrCat(dir_.Upgraded(), "/", name), text, {.mode = 0600}));
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult taken, shim_.RunTool(request, nullptr, deadline));
+  return taken.ok() ? absl::OkStatus()
+                    : absl::FailedPreconditionError(absl::StrCat("their settings are refused: ", taken.err));
+}
+
 absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const int major, dir_.Major());
@@ -102,7 +125,7 @@ absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, M
   if (major != state.previous_major)
     return absl::FailedPreconditionError(absl::StrCat("the programs of PostgreSQL ", major, " are gone"));
   if (dir_.Has(Marker::kRewinding)) return absl::FailedPreconditionError("they are half rewound");
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string head, ReadKitAt(session, 0, 256, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string head, ReadPrimarysFile(session, kKitName, 0, 256, deadline));
   if (head.empty()) return absl::FailedPreconditionError("the primary no longer has the kit of the upgrade");
   MAINSTAY_ASSIGN_OR_RETURN(const KitHeader kit, ParseKitHeader(head));
   if (kit.former_id != dir_.SystemId().value_or("") || kit.system_id != target.cluster_id)
@@ -114,6 +137,7 @@ absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, M
   MAINSTAY_RETURN_IF_ERROR(ApplyKit(dir_.path(), dir_.Upgraded()));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.Upgraded()));
   MAINSTAY_RETURN_IF_ERROR(Finish(deadline));
+  MAINSTAY_RETURN_IF_ERROR(MendSettings(session, deadline));
   return Swap(deadline);
 }
 

@@ -136,6 +136,18 @@ TEST_F(MajorUpgrade, OneWriteNamesTheNewDataAndTheHeldMember) {
   EXPECT_TRUE(Runs(EngineOp::kSwapUpgraded));
 }
 
+// pg_upgrade on a standby would make data that no other member can follow.
+TEST_F(MajorUpgrade, AStandbyNeverUpgradesItsData) {
+  s_.phase = Phase::kReplica;
+  s_.lead = s_.db.writable = false;
+  Edit([](Record& r) { r.holder = r.holder_name = "a"; });
+  Ask(AdminKind::kUpgrade);
+  EXPECT_THAT(Answer(), HasSubstr("primary"));
+  EXPECT_FALSE(s_.admin.has_value());
+  EXPECT_EQ(Written(last_), nullptr);
+  EXPECT_FALSE(Runs(EngineOp::kCheckpoint) || Runs(EngineOp::kStop) || Runs(EngineOp::kUpgrade));
+}
+
 TEST_F(MajorUpgrade, AProbeMaySeeTheSwapBeforeItEnds) {
   BeginUpgrade();
   Finish(EngineOp::kUpgrade);
