@@ -38,7 +38,9 @@ Names Target(const State& s, MonoTime now) {
   for (const auto& h : s.standbys) {
     // Without its data identity in the record, the database would wait for a name that no standby uses.
     if (!Eligible(s, h.name) || s.view->FindMember(h.name)->data_nonce.empty()) continue;
-    const bool in = s.view->HasVoter(h.name) || Contains(s.applied.names, h.name);
+    // Without voters, strict commits wait for any member (ToAlone), so that list shows nothing of this one.
+    const bool waits_for_any = s.view->voters.empty() && WantedDurability(s) == Durability::kStrict;
+    const bool in = s.view->HasVoter(h.name) || (!waits_for_any && Contains(s.applied.names, h.name));
     if (!in && !KnowsItStreams(s, h.name)) continue;
     if (h.streaming || (in && !h.bad_since.is_never() && now - h.bad_since < s.set->sync_patience))
       out.push_back(h.name);

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/election/core_internal.h"
 #include "test/unit/election/core_testing.h"
 
 namespace mainstay::election {
@@ -48,6 +49,24 @@ TEST(Durability, WhatIsAskedForGoesIntoTheRecordBeforeItCounts) {
   EXPECT_EQ(WantedDurability(r.state), kStrict);
   EXPECT_EQ(r.state.memory.durability_asked, (DurabilityRequest{kStrict, kGuarded}))
       << "should the record be lost";
+}
+
+// Else the status would promise a failover to a member that does not know its data's term.
+TEST(Durability, AStandbyThatStrictCommitsWaitForVotesOnlyOnceItKnowsThatItStreams) {
+  State s = MakePrimary(kStrict, std::nullopt);
+  Record record = *s.view;
+  record.durability = kStrict;
+  record.members.push_back({.name = "z", .data_nonce = "z1"});
+  s.view = std::make_shared<const Record>(record);
+  s.applied = {{"z"}, 1};
+  s.standbys = {{.name = "z", .streaming = true}};
+  EXPECT_NE(NextSyncStep(s, kNow).kind, SyncStep::kRecord);
+  s.peers = {{.at = kNow}};
+  PeerReport& report = s.peers[0].report;
+  report.name = "z";
+  report.can_vote = true;
+  report.record_epoch = record.epoch;
+  EXPECT_THAT(NextSyncStep(s, kNow).voters, ::testing::ElementsAre("z"));
 }
 
 TEST(Durability, AskingForTheConfiguredOneEndsTheRequest) {
