@@ -3,7 +3,7 @@
 
 Each commit gets a clone of its own with nothing built and an empty compiler cache; Debian's packages are installed already.
   demo    ./dev demo --tour, until its first failover is over
-  change  after that, a changed line in one source file of the command line, until the agent is linked again
+  change  after that, a changed line in a source file of lib/rpc, which takes longest to compile, until the agent is linked again
   test    ./dev test, in another such clone
 """
 import argparse
@@ -21,8 +21,8 @@ import marks
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BEGIN, END = "<!-- first run: begin (written by ./dev bench --first-run --write-docs) -->", "<!-- first run: end -->"
-TITLES = {"demo": "`./dev demo --tour`, to its first failover", "change": "one file changed, to a linked agent", "test": "`./dev test`"}
-CHANGED = "agent/ctl/cli.cc"
+TITLES = {"demo": "`./dev demo --tour`, to its first failover", "change": "one file of the slowest library changed, to a linked agent", "test": "`./dev test`"}
+CHANGED = "lib/rpc/server.cc"
 
 
 @contextlib.contextmanager
