@@ -67,7 +67,7 @@ absl::Status Upgrader::RunPgUpgrade(int major, MonoTime deadline) {
 }
 
 // Makes <data>.mainstay.upgrade this member's, as for a clone.
-absl::Status Upgrader::Finish(MonoTime deadline) {
+absl::Status Upgrader::Finish(MonoTime deadline, const std::function<absl::Status()>& last_check) {
   const std::string dir = dir_.Upgraded();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string wal, options_.wal_dir.empty()
                                                        ? WalFolderForCopy(dir_.path(), deadline)
@@ -76,6 +76,7 @@ absl::Status Upgrader::Finish(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(CarryOwnFiles(dir_.path(), dir, ""));
   MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir).status());
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
+  if (last_check) MAINSTAY_RETURN_IF_ERROR(last_check());
   MAINSTAY_RETURN_IF_ERROR(Touch(dir + kAnalyzeFile));
   MAINSTAY_RETURN_IF_ERROR(Touch(dir + kUpgradedFile));
   return SyncDir(DirName(dir));

@@ -6,6 +6,7 @@
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -44,7 +45,7 @@ class Upgrader {
   // upgrader.cc
   absl::Status Begin(int major, MonoTime deadline);
   absl::Status RunPgUpgrade(int major, MonoTime deadline);
-  absl::Status Finish(MonoTime deadline);
+  absl::Status Finish(MonoTime deadline, const std::function<absl::Status()>& last_check = nullptr);
   absl::Status RemoveLeftovers(const election::DbReport& report, MonoTime deadline);
 
   // upgrader_standby.cc

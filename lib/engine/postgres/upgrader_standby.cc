@@ -136,8 +136,7 @@ absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, M
   MAINSTAY_RETURN_IF_ERROR(StopAt(kit, deadline));
   MAINSTAY_RETURN_IF_ERROR(ApplyKit(dir_.path(), dir_.Upgraded()));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.Upgraded()));
-  MAINSTAY_RETURN_IF_ERROR(Finish(deadline));
-  MAINSTAY_RETURN_IF_ERROR(MendSettings(session, deadline));
+  MAINSTAY_RETURN_IF_ERROR(Finish(deadline, [&] { return MendSettings(session, deadline); }));
   return Swap(deadline);
 }
 
