@@ -125,6 +125,12 @@ def shares() -> list[list[str]]:
     return [line.split() for line in text.splitlines() if line.strip()]
 
 
+def of_all_shares() -> list[Part]:
+    """Share by share, as CI runs them. Parts without a name of their own get the share's number, or their logs would replace each other."""
+    return [part if part.name in PARTS else dataclasses.replace(part, name=f"{number}-{part.name}")
+            for number, share in enumerate(shares(), 1) for part in choose(share)]
+
+
 def share_of_commit(count: int, root: pathlib.Path = ROOT) -> int:
     """From 1. Commits that follow each other get shares that do. A shallow clone cannot count its commits: there the hash decides."""
     def git(*words: str) -> str:

@@ -10,6 +10,7 @@ import sys
 import time
 from typing import IO
 
+import journal
 import parts
 import results
 from parts import ROOT, Part
@@ -71,21 +72,30 @@ def run(part: Part, path: pathlib.Path) -> results.Results:
     return found
 
 
-def run_all(chosen: list[Part], logs: pathlib.Path) -> int:
+def run_all(chosen: list[Part], logs: pathlib.Path, passed: journal.Journal | None = None) -> int:
     """The exit status."""
     logs.mkdir(parents=True, exist_ok=True)
     begun, total, table, broken, causes = time.monotonic(), results.Results(), [], set(), []
+    resumed = 0
     for part in chosen:
         if broken & set(part.needs):
             total.skipped.append(f"{part.name}: the build failed")
             continue
-        say(f"==> {part.name}: {part.about}")
-        start, log = time.monotonic(), logs / f"test-{part.name}.log"
-        found = run(part, log)
+        log = logs / f"test-{part.name}.log"
+        entry = earlier = passed.earlier(part) if passed else None
+        if entry is None:
+            say(f"==> {part.name}: {part.about}")
+            start, commit = time.monotonic(), journal.commit()
+            found = run(part, log)
+            entry = journal.Entry(commit, time.monotonic() - start, found)
+            if passed and found.passed and not found.failed:
+                passed.add(part, entry)
+        found, resumed = entry.found, resumed + bool(earlier)
         for field in vars(total):
             getattr(total, field).extend(getattr(found, field))
         counts = ", ".join(f"{len(names)} {word}" for word, names in (("passed", found.passed), ("failed", found.failed), ("skipped", found.skipped)) if names)
-        table.append(f"{part.name:16} {'FAILED' if found.failed else 'ok' if found.passed else 'skipped':8} {time.monotonic() - start:5.0f}  {counts}")
+        table.append(f"{part.name:20} {'FAILED' if found.failed else 'ok' if found.passed else 'skipped':8} {entry.seconds:5.0f}  {counts}"
+                     + (f" (earlier, on {entry.commit})" if earlier else ""))
         if found.failed:
             broken.add(part.name)
             say("\n".join([f"--- the last lines of {log}", *text_of(log).splitlines()[-60:]]))
@@ -93,8 +103,10 @@ def run_all(chosen: list[Part], logs: pathlib.Path) -> int:
     for title, lines in (("skipped cases of suites that ran", total.skipped_cases), ("skipped", total.skipped)):
         if lines:
             say("\n  ".join([f"\n{title}", *lines]))
-    say("\n".join([f"\n{'part':16} {'result':8} {'s':>5}", *table, f"{'total':25} {time.monotonic() - begun:5.0f}"]))
+    say("\n".join([f"\n{'part':20} {'result':8} {'s':>5}", *table, f"{'total':29} {time.monotonic() - begun:5.0f}"]))
     say(f"\n{len(total.passed)} passed, {len(total.failed)} failed, {len(total.skipped)} skipped; {len(total.skipped_cases)} single cases skipped")
+    if resumed:
+        say(f"{resumed} of these {len(chosen)} parts did not run now: they passed earlier, on the commit that the table names.")
     if total.failed:
         say("\n  ".join(["\nwhat failed", *total.failed, *causes]))
     return 1 if total.failed else 0
@@ -113,6 +125,7 @@ def parser() -> argparse.ArgumentParser:
     p.add_argument("--ci", action="store_true", help=f"also {', '.join(parts.CI[len(parts.STANDARD):])} and the commit's share of the rest (test/ci/shares.txt)")
     p.add_argument("--share", type=int, metavar="N", help="that share: alone, or with --ci in place of the commit's")
     p.add_argument("--all", action="store_true", help="as --ci, with all shares")
+    p.add_argument("--resume", action="store_true", help="with --all: leave out the parts that have passed since the last --all without it")
     return p
 
 
@@ -122,20 +135,23 @@ def main() -> int:
     shares = parts.shares()
     if o.share is not None and not 1 <= o.share <= len(shares):
         p.error(f"--share {o.share}: there are 1 to {len(shares)}")
+    if o.resume and not o.all:
+        p.error("--resume goes on with --all: ./dev test --all --resume")
     words = [*(parts.CI if o.ci or o.all else ()), *o.words]
     try:
-        if o.all:
-            words += [word for share in shares for word in share]
-        elif o.ci or o.share:
+        if not o.all and (o.ci or o.share):
             number = o.share or parts.share_of_commit(len(shares))
             say(f"share {number} of {len(shares)}: {' '.join(shares[number - 1])}")
             words += shares[number - 1]
         chosen = parts.choose(words or list(parts.STANDARD))
+        if o.all:
+            chosen += [part for part in parts.of_all_shares() if part not in chosen]
     except parts.Unknown as unknown:
         p.error(str(unknown))
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
-    return run_all(chosen, ROOT / "build" / "logs")
+    logs = ROOT / "build" / "logs"
+    return run_all(chosen, logs, journal.Journal(logs / "all.jsonl", o.resume) if o.all else None)
 
 
 if __name__ == "__main__":

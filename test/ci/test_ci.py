@@ -11,6 +11,7 @@ import sys
 import tempfile
 import unittest
 
+import journal
 import parts
 import run
 
@@ -42,9 +43,9 @@ class Scratch(unittest.TestCase):
 
 
 class Runner(Scratch):
-    def report(self, *chosen):
+    def report(self, *chosen, passed=None):
         with contextlib.redirect_stdout(io.StringIO()) as out:
-            return run.run_all(list(chosen), self.folder / "logs"), out.getvalue()
+            return run.run_all(list(chosen), self.folder / "logs", passed), out.getvalue()
 
     def through_ctest(self, *classes):
         (self.folder / "suite.py").write_text(SUITE)
@@ -80,8 +81,32 @@ class Runner(Scratch):
         self.assertEqual(self.report(parts.Part("a", "", 100, (("true",),), prepare=(("false",),)))[0], 1)
         self.assertEqual(self.report(parts.Part("a", "", 100, (cannot,)))[0], 1)
 
+    def test_a_resumed_run_repeats_what_has_not_passed_and_says_what_it_left_out(self):
+        ran, mended, path = self.folder / "ran", self.folder / "mended", self.folder / "all.jsonl"
+
+        def again(resume, second="true"):
+            ran.write_text("")
+            chosen = [parts.Part(name, "", 100, (("sh", "-c", f"echo {name} >> {ran}; {command}"),))
+                      for name, command in (("build", "true"), ("good", second), ("bad", f"test -e {mended}"))]
+            status, out = self.report(*chosen, passed=journal.Journal(path, resume))
+            return status, ran.read_text().split(), out
+        self.assertEqual(again(False)[:2], (1, ["build", "good", "bad"]))
+        self.assertEqual(again(True)[:2], (1, ["build", "bad"]))
+        mended.touch()
+        path.write_text(path.read_text() + '{"part": "cut sho')
+        status, names, out = again(True)
+        self.assertEqual((status, names), (0, ["build", "bad"]))
+        self.assertRegex(out, r"\ngood +ok .* 1 passed \(earlier, on .+\)\n")
+        self.assertIn("3 passed, 0 failed, 0 skipped; 0 single cases skipped\n1 of these 3 parts did not run now", out)
+        self.assertEqual(again(True, second="true && true")[1], ["build", "good"])
+        self.assertEqual(again(False)[1], ["build", "good", "bad"])
+
 
 class Lists(Scratch):
+    def test_no_two_parts_of_all_shares_have_one_log(self):
+        names = [part.name for part in parts.of_all_shares() if part.name != "build"]
+        self.assertEqual(len(names), len(set(names)))
+
     def test_nothing_is_left_out(self):
         # From a copy of the lists: ctest writes its logs where it looks, and one is running there.
         build = pathlib.Path(os.environ["MAINSTAY_BUILD"])
