@@ -32,7 +32,8 @@ class Admin(ClusterCase):
         self.assertEqual(primary.ctl("switchover", "nobody", check=False).returncode, 2)
         target = self.standby()
         target.kill_all()
-        time.sleep(1)
+        self.c.wait("it streams no more", lambda: target.name not in self.c.standbys_streaming(primary), BOUND)
+        self.c.wait_probes([primary])
         self.assertNotEqual(primary.ctl("switchover", target.name, check=False).returncode, 0)
         self.assertIs(self.c.primary(), primary)
         target.start()
@@ -60,7 +61,7 @@ class Admin(ClusterCase):
         self.c.wait("all know of it", lambda: all((s or {}).get("paused") for s in self.c.statuses().values()), BOUND)
         since = now_ns()
         primary.kill_all()
-        time.sleep(6)
+        time.sleep(6)  # two leases: no decision shows that a paused replica sits still
         self.assertIsNone(self.c.primary())
         primary.start()
         self.c.wait("its agent answers", primary.status, BOUND)

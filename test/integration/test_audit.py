@@ -142,7 +142,7 @@ class Events(Case):
         for m in others:
             m.stop()
         c.wait("alone", lambda: not ((p.status() or {}).get("durability") or {"sync_names": 1}).get("sync_names") and p.accepts_writes(), BOUND)
-        time.sleep(1)
+        c.wait_probes([p])
         for _ in range(3):
             p.kill_postmaster()
             c.wait("open again", p.accepts_writes, BOUND)

@@ -2,6 +2,7 @@
 """The coordinator over a real cluster: what it shows, what it does, and what is left when it is killed."""
 import json
 import os
+import select
 import shutil
 import ssl
 import subprocess
@@ -166,7 +167,7 @@ class ConfigAndLogs(CoordinatorCase):
         lines = [json.loads(line) for line in self.c.ask("logs", who.name, "-o", "json").stdout.splitlines()]
         self.assertEqual({line["object"]["pod"] for line in lines}, {who.name})
         follow = self.background("logs", "--follow", "-n", "1", timeout=8)
-        time.sleep(2)
+        self.assertTrue(select.select([follow.stdout], [], [], BOUND)[0], "it prints the newest line")
         self.c.ask("reload", who.name)
         code, out, err = self.wait_for(follow, 20)
         self.assertEqual(code, 0, err)

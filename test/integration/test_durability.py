@@ -30,7 +30,7 @@ class Strict(ClusterCase):
         standbys = [m for m in self.c.members if m is not primary]
         for m in standbys:
             m.kill_all()
-        time.sleep(1)
+        self.c.wait("none streams", lambda: not self.c.standbys_streaming(primary), BOUND)
         since = now_ns()
         time.sleep(6)
         self.assertEqual([a for a in load.write_acks if a.sent > since], [], "strict acknowledged a write without any standby")

@@ -51,9 +51,12 @@ class Deadline(Case):
         wait_until(lambda: self.beat(s)[0] > 0)
         l.arm(now() + SEC // 2, 1)
         l.close()
-        time.sleep(1.0)
-        state = s.link().state()
+        wait_until(lambda: self.beat(s)[0] < now() - SEC // 2, what="the database's end")  # not by asking: that would be a connection
+        l = s.link()
+        wait_until(lambda: l.state()["phase"] == "idle")
+        state = l.state()
         self.assertEqual((state["phase"], state["fences"]), ("idle", 1))
+        self.assertLess(state["last_fence"]["killed_at"] - state["last_fence"]["deadline"], SEC // 2)
         self.assert_dead(s, state["last_fence"])
 
     def flood(self, s, n=6):

@@ -98,8 +98,9 @@ class Socket(Case):
 
     def test_eight_clients_and_no_more(self):
         s = self.shim()
-        time.sleep(0.1)
-        links = [s.link() for _ in range(8)]
+        links = [s.link()]
+        wait_until(lambda: links[0].state()["clients"] == 1)  # the one that waited for the socket is gone
+        links += [s.link() for _ in range(7)]
         with self.assertRaises((Closed, OSError)):
             s.link()
         links.pop().close()
