@@ -11,7 +11,7 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr size_t kMaxBytes = 256;
+constexpr size_t kMaxIncarnationBytes = 256;
 constexpr size_t kMaxId = 64;
 
 std::string Hex(uint64_t nonce) { return absl::StrCat(absl::Hex(nonce, absl::kZeroPad16)); }
@@ -19,7 +19,7 @@ std::string Hex(uint64_t nonce) { return absl::StrCat(absl::Hex(nonce, absl::kZe
 }  // namespace
 
 bool Incarnation::RanBefore(const std::string& shim_socket) {
-  return ReadFile(FileOf(shim_socket), kMaxBytes).ok();
+  return ReadFile(FileOf(shim_socket), kMaxIncarnationBytes).ok();
 }
 
 void Incarnation::Begin(std::optional<uint64_t> shim_nonce) {
@@ -45,7 +45,7 @@ void Incarnation::Connected(uint64_t shim_nonce) {
 }
 
 std::string Incarnation::Recall(uint64_t shim_nonce) const {
-  const absl::StatusOr<std::string> text = ReadFile(file_, kMaxBytes);
+  const absl::StatusOr<std::string> text = ReadFile(file_, kMaxIncarnationBytes);
   if (!text.ok()) return "";
   const size_t space = text->find(' ');
   if (space == std::string::npos || text->substr(0, space) != Hex(shim_nonce)) return "";

@@ -20,8 +20,8 @@ using std::chrono::seconds;
 
 namespace {
 
-constexpr Duration kFirstPause = seconds(1);  // between attempts to connect; doubles up to
-constexpr Duration kLastPause = seconds(10);  // and the warning outlasts its cause by as much
+constexpr Duration kFirstRetry = seconds(1);  // between attempts to connect; doubles up to
+constexpr Duration kLastRetry = seconds(10);  // and the warning outlasts its cause by as much
 constexpr Duration kOpen = seconds(10);       // connect, log in, declare, bind
 constexpr Duration kListen = seconds(30);     // Stop interrupts the wait
 constexpr Duration kAck = seconds(2);
@@ -126,7 +126,7 @@ ProbeError EventWatch::Shared::Serve() {
 
 void EventWatch::Shared::Run() {
   LogLimiter limiter(std::chrono::minutes(1));
-  Backoff backoff(kFirstPause, kLastPause);
+  Backoff backoff(kFirstRetry, kLastRetry);
   while (!stopping) {
     ProbeError t = Open();
     if (t.ok()) {

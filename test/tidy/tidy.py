@@ -42,7 +42,7 @@ THIRD_PARTIES = [  # (name, include as written, linked target)
     ("zstd", r"zstd\.h", r"mainstay_dep_zstd"),
     ("prometheus", r"prometheus/", r"mainstay_dep_prometheus"),
 ]
-HARMLESS_LINKS = re.compile(r"(mainstay_flags|mainstay_pch_agent_code|mainstay_dep_static|Threads::Threads|-[lWf].*|m|rt|dl|::@.*)?$")
+HARMLESS_LINKS = re.compile(r"(mainstay_flags|mainstay_pch_agent_code|mainstay_group_\w+|mainstay_dep_static|Threads::Threads|-[lWf].*|m|rt|dl|::@.*)?$")
 
 PURE_TEXT = [
     (re.compile(r"#\s*include\s*<(thread|random|iostream|mutex|shared_mutex|condition_variable|atomic|future|fstream|"

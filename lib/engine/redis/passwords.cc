@@ -18,13 +18,13 @@
 namespace mainstay::engine::redis {
 namespace {
 
-constexpr size_t kMaxBytes = 4096;
+constexpr size_t kMaxPasswordFile = 4096;
 constexpr size_t kMaxPassword = 512;
 
 }  // namespace
 
 absl::StatusOr<std::string> LoadPassword(const std::string& path) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes, ReadPasswordFile(path, kMaxBytes));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes, ReadPasswordFile(path, kMaxPasswordFile));
   const std::string text = PlainText(bytes).value_or("");
   const absl::string_view line =
       absl::StripAsciiWhitespace(absl::string_view(text).substr(0, text.find('\n')));

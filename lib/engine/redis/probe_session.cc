@@ -26,7 +26,7 @@ constexpr char kComputes[] =
     "Redis computes and answers no client: a long command is running. Wait for its end; the server's slow "
     "log "
     "names it then";
-constexpr char kScript[] =
+constexpr char kBusyScript[] =
     "a script is blocking clients (BUSY): wait for its end, or run SCRIPT KILL (for a function FUNCTION "
     "KILL)";
 constexpr char kStandsStill[] =
@@ -37,7 +37,7 @@ constexpr char kStandsStill[] =
 std::string WhyProbeRefused(const absl::Status& status) {
   const std::string code = RedisCode(status);
   if (code.empty()) return "";
-  if (code == "BUSY") return kScript;
+  if (code == "BUSY") return kBusyScript;
   if (IsOutOfConnections(status))
     return absl::StrCat("Redis refuses new clients and the agent, because it has reached maxclients: ",
                         kFreeConnections);

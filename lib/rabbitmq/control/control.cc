@@ -12,7 +12,7 @@ namespace {
 
 using erlang::Term;
 
-constexpr char kActor[] = "mainstay";  // in the broker's events
+constexpr char kActingUser[] = "mainstay";  // in the broker's events
 constexpr int64_t kShortageMs = 500;
 
 // The error for ForceBoot on Khepri; it names the rabbitmqctl command to use instead.
@@ -219,7 +219,7 @@ absl::Status Control::SetIdentity(const std::string& id, const std::string& name
   for (const auto& [key, value] : {std::make_pair("internal_cluster_id", id), {"cluster_name", name}}) {
     MAINSTAY_ASSIGN_OR_RETURN(const Term answer,
                               Ask(budget, {"rabbit_runtime_parameters", "set_global"},
-                                  {Term::Atom(key), Term::Binary(value), Term::Binary(kActor)}));
+                                  {Term::Atom(key), Term::Binary(value), Term::Binary(kActingUser)}));
     MAINSTAY_RETURN_IF_ERROR(In(ParseDone(answer), absl::StrCat("setting ", key)));
   }
   return absl::OkStatus();

@@ -22,7 +22,7 @@
 namespace mainstay::rabbitmq {
 namespace {
 
-constexpr char kPrefix[] = "definitions-";
+constexpr char kFilePrefix[] = "definitions-";
 constexpr char kSuffix[] = ".json";
 
 timespec ToTimespec(int64_t unix_ms) {
@@ -97,7 +97,7 @@ std::string BackupText(const Json& definitions) {
 }
 
 std::string BackupFileName(int64_t unix_ms) {
-  return absl::StrCat(kPrefix, absl::StrReplaceAll(FormatUtcMillis(unix_ms), {{"-", ""}, {":", ""}}),
+  return absl::StrCat(kFilePrefix, absl::StrReplaceAll(FormatUtcMillis(unix_ms), {{"-", ""}, {":", ""}}),
                       kSuffix);
 }
 
@@ -110,7 +110,7 @@ absl::StatusOr<std::vector<Backup>> ListBackups(const std::string& dir) {
   }
   while (const dirent* entry = readdir(open.get())) {
     const absl::string_view name = entry->d_name;
-    if (!absl::StartsWith(name, kPrefix) || !absl::EndsWith(name, kSuffix)) continue;
+    if (!absl::StartsWith(name, kFilePrefix) || !absl::EndsWith(name, kSuffix)) continue;
     struct stat about {};
     if (fstatat(dirfd(open.get()), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) != 0 ||
         !S_ISREG(about.st_mode))

@@ -13,14 +13,14 @@
 namespace mainstay::rabbitmq {
 namespace {
 
-struct Inspection {
+struct Findings {
   UpkeepReport report;
   Comparison comparison;
 };
 
 // A retired user is kept while it has connections; once idle for long enough, it counts as drift.
 absl::Status InspectFormerUser(Declarer* declarer, const FormerUser& user, const Declaration& declared,
-                               Inspection* out) {
+                               Findings* out) {
   const std::string object = absl::StrCat("user ", user.name);
   MAINSTAY_ASSIGN_OR_RETURN(const int64_t connections, declarer->Connections(user.name));
   if (connections == 0) out->report.idle.push_back(user.name);
@@ -35,9 +35,9 @@ absl::Status InspectFormerUser(Declarer* declarer, const FormerUser& user, const
   return absl::OkStatus();
 }
 
-absl::StatusOr<Inspection> InspectBroker(Declarer* declarer, const Topology& topology,
-                                         const Declaration& declared) {
-  Inspection out;
+absl::StatusOr<Findings> InspectBroker(Declarer* declarer, const Topology& topology,
+                                       const Declaration& declared) {
+  Findings out;
   out.report.declared = topology.size();
   MAINSTAY_ASSIGN_OR_RETURN(const Json actual, declarer->Read());
   WantedDefinitions wanted = ResolveUsers(topology, actual, declared.read);
@@ -71,13 +71,13 @@ std::map<std::string, std::string> Reasons(const std::vector<Refusal>& refused) 
 
 absl::StatusOr<UpkeepReport> CompareTopology(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
-  MAINSTAY_ASSIGN_OR_RETURN(Inspection inspection, InspectBroker(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(Findings inspection, InspectBroker(declarer, topology, declared));
   return std::move(inspection.report);
 }
 
 absl::StatusOr<UpkeepReport> RepairTopology(Declarer* declarer, const Declaration& declared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Topology topology, ParseTopology(declared.topology));
-  MAINSTAY_ASSIGN_OR_RETURN(const Inspection before, InspectBroker(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(const Findings before, InspectBroker(declarer, topology, declared));
   if (before.report.drift.empty()) return before.report;
   std::map<std::string, std::string> failures;  // object -> why it is left
   const auto refused = declarer->Import(before.comparison.repair);
@@ -86,7 +86,7 @@ absl::StatusOr<UpkeepReport> RepairTopology(Declarer* declarer, const Declaratio
     const absl::Status removed = declarer->Remove(r);
     if (!removed.ok()) failures[ObjectName(*FindKind(r.kind), r.object)] = std::string(removed.message());
   }
-  MAINSTAY_ASSIGN_OR_RETURN(Inspection after, InspectBroker(declarer, topology, declared));
+  MAINSTAY_ASSIGN_OR_RETURN(Findings after, InspectBroker(declarer, topology, declared));
   for (Drift& d : after.report.drift) {
     if (const auto why = failures.find(d.object); why != failures.end())
       absl::StrAppend(&d.problem, "; ", why->second);

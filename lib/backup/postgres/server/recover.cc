@@ -18,7 +18,7 @@ namespace {
 
 constexpr Duration kReplayPatience = std::chrono::hours(24 * 7);
 constexpr Duration kControlPatience = std::chrono::minutes(1);
-constexpr size_t kMaxConf = 4 << 20;
+constexpr size_t kMaxConfFile = 4 << 20;
 
 // Recovery runs beside another server, so it uses little memory and none of that server's resources. With
 // hot_standby off, max_connections may be lower than on the server that wrote the WAL.
@@ -80,7 +80,7 @@ absl::Status Recover(const RestorePlan& plan, const Restore& restore, const std:
                      shim::Client* shim, const std::function<void(const RestoreProgress&)>& tell) {
   MAINSTAY_RETURN_IF_ERROR(CheckNewTablespaces(plan, restore));
   const std::string conf = dir + "/postgresql.auto.conf";
-  const absl::StatusOr<std::string> kept = ReadFile(conf, kMaxConf);
+  const absl::StatusOr<std::string> kept = ReadFile(conf, kMaxConfFile);
   if (!kept.ok() && !absl::IsNotFound(kept.status())) return kept.status();
   const std::string before = kept.value_or("");
   // Prepared transactions need the limits that the original server had.

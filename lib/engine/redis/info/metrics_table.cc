@@ -11,7 +11,7 @@ namespace {
 using metrics::Type;
 
 // Sorted by key.
-constexpr InfoMetric kInfo[] = {
+constexpr InfoMetric kInfoFields[] = {
     {"acl_access_denied_auth", "redis_acl_access_denied_auth_total", Type::kCounter},
     {"acl_access_denied_channel", "redis_acl_access_denied_channel_total", Type::kCounter},
     {"acl_access_denied_cmd", "redis_acl_access_denied_cmd_total", Type::kCounter},
@@ -262,15 +262,15 @@ static_assert(std::size(kFamilies) == static_cast<size_t>(FamilyId::kCount));
 }  // namespace
 
 const InfoMetric* FindInfoMetric(absl::string_view key) {
-  const auto* const at = std::lower_bound(std::begin(kInfo), std::end(kInfo), key,
+  const auto* const at = std::lower_bound(std::begin(kInfoFields), std::end(kInfoFields), key,
                                           [](const InfoMetric& m, absl::string_view k) { return m.key < k; });
-  return at != std::end(kInfo) && at->key == key ? at : nullptr;
+  return at != std::end(kInfoFields) && at->key == key ? at : nullptr;
 }
 
-absl::Span<const InfoMetric> InfoMetrics() { return kInfo; }
+absl::Span<const InfoMetric> InfoMetrics() { return kInfoFields; }
 
-static_assert(std::size(kInfo) <= kMaxInfoMetrics);
-size_t IndexOf(const InfoMetric& metric) { return static_cast<size_t>(&metric - kInfo); }
+static_assert(std::size(kInfoFields) <= kMaxInfoMetrics);
+size_t IndexOf(const InfoMetric& metric) { return static_cast<size_t>(&metric - kInfoFields); }
 
 const FamilyText& TextOf(FamilyId id) { return kFamilies[static_cast<size_t>(id)]; }
 
@@ -301,7 +301,7 @@ std::string RedisMetricsPage() {
   }
   absl::StrAppend(&out, "\n### Fields of INFO\n\n| family | type | field |\n|---|---|---|\n",
                   "| `redis_cluster_*` | gauge | cluster_* |\n");
-  for (const InfoMetric& m : kInfo) {
+  for (const InfoMetric& m : kInfoFields) {
     absl::StrAppend(&out, "| `", m.name, "`", mark(m.added), " | ", metrics::ToString(m.type), " | ", m.key,
                     " |\n");
   }

@@ -9,13 +9,13 @@
 namespace mainstay::amqp {
 namespace {
 
-constexpr size_t kLongestText = 300;
+constexpr size_t kLongestStatus = 300;
 constexpr int kAccessRefused = 403;
 constexpr int kNotAllowed = 530;
 
 // Makes the broker's text safe for a log line or metric comment: one line, truncated.
 std::string Words(absl::string_view text) {
-  std::string out = Cut(text, kLongestText);
+  std::string out = Cut(text, kLongestStatus);
   std::replace_if(
       out.begin(), out.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f; }, ' ');
   return out;
