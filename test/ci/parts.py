@@ -106,7 +106,7 @@ def choose(words: list[str]) -> list[Part]:
             chosen[word] = PARTS[word]
         elif re.fullmatch(r"\w+=[\d.]+:[\w,]+", word):
             chosen[word] = on_version(word)
-        elif re.fullmatch(r"(integration|install|unit|conformance|alerts|monitoring)_\w+", word):
+        elif re.fullmatch(r"(integration|install|unit|conformance|alerts|monitoring|helm)_\w+", word):
             tests.append(word)
         else:
             raise Unknown(f"no part '{word}'; there are {', '.join(PARTS)}")

@@ -37,7 +37,7 @@ with open(os.path.join(ROOT, "CMakeLists.txt"), encoding="utf-8") as cmake:
 
 def load_all(text):
     """The objects of a rendered chart. A key that is there twice is an error, as to Flux."""
-    class Strict(yaml.SafeLoader):
+    class Strict(yaml.CSafeLoader):
         def construct_mapping(self, node, deep=False):
             keys = [self.construct_object(key, deep=True) for key, _ in node.value]
             double = sorted(str(key) for key in set(keys) if keys.count(key) > 1)
@@ -68,10 +68,10 @@ def helms():
 
 
 def environment(scratch):
-    """Helm's own folders: nothing of or in the user's home."""
+    """Helm's own folders: nothing of or in the user's home. GOGC spares it a fifth of its time."""
     return {**{k: v for k, v in os.environ.items() if not k.startswith("HELM_") and k != "KUBECONFIG"},
             "HELM_CACHE_HOME": f"{scratch}/cache", "HELM_CONFIG_HOME": f"{scratch}/config", "HELM_DATA_HOME": f"{scratch}/data",
-            "KUBECACHEDIR": f"{scratch}/kube"}
+            "KUBECACHEDIR": f"{scratch}/kube", "GOGC": "400"}
 
 
 class Helm:
