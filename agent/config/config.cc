@@ -97,7 +97,16 @@ void ApplyEnvironment(v1::AgentConfig* message, const char* const* environment, 
 }
 
 void ApplyFlags(v1::AgentConfig* message, const ConfigSource& source, Trace* trace) {
+  // --data-dir belongs to the section of the engine, which a later flag may name.
+  v1::AgentConfig chosen;
+  chosen.set_engine(message->engine());
+  Trace unused;
   for (const auto& [path, value] : source.flags) {
+    if (path == "engine") schema::SetPath(&chosen, path, value, {}, &unused);
+  }
+  for (const auto& [given, value] : source.flags) {
+    const std::string path =
+        given == "data_dir" ? absl::StrCat(SectionOf(EngineOf(chosen)).name, ".", given) : given;
     schema::SetPath(message, path, value, {.name = absl::StrCat("flag --set ", path)}, trace);
   }
 }

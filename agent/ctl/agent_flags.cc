@@ -9,7 +9,7 @@ const std::vector<NamedFlag>& NamedFlags() {
       {"--cluster", "cluster", "name of the cluster"},
       {"--name", "name", "name of this member"},
       {"--profile", "profile", "timing preset: default or fast"},
-      {"--data-dir", "postgresql.data_dir", "data directory"},
+      {"--data-dir", "data_dir", "data directory"},
       {"--grpc", "listen.grpc", "address of the gRPC server"},
       {"--http", "listen.http", "address of the HTTP server"},
       {"--log-level", "log.level", "debug, info, warn or error"},

@@ -64,7 +64,7 @@ a variable is invalid.
 
 It keeps that configuration beside the data directory, in `<data>.accepted.yaml`, and the shared settings in `<data>.accepted.shared.yaml`. With
 `state_dir` they are there, as `mainstay.accepted*.yaml`. To find them without a usable file, the agent notes their place in its user's
-`~/.local/state/mainstay` (`$XDG_STATE_HOME/mainstay`). If that user has no home, also pass `--set postgresql.data_dir=DIR`.
+`~/.local/state/mainstay` (`$XDG_STATE_HOME/mainstay`). If that user has no home, also pass `--data-dir DIR`.
 
 ## Timings
 

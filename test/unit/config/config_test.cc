@@ -276,6 +276,26 @@ TEST(Config, UnsafeTimingsAreRefusedWithTheArithmetic) {
   EXPECT_THAT(c.Problems(), HasSubstr("raise election.lease to at least"));
 }
 
+TEST(Config, TheFlagForTheDataDirectoryServesEveryEngine) {
+  const std::string text = R"(cluster: demo
+name: a
+election: {path: /run/demo}
+shim: {socket: /run/a/shim.sock}
+postgresql: {socket_dir: /run/a, password_file: /data/passwords}
+redis: {socket: /run/a/redis.sock, replication_password_file: /data/replication}
+rabbitmq: {node: rabbit@a, cookie_file: /data/cookie}
+)";
+  for (const char* engine : {"postgresql", "redis", "valkey", "rabbitmq"}) {
+    const LoadedConfig c = Load(text, {.file = "", .flags = {{"data_dir", "/data/a"}, {"engine", engine}}});
+    ASSERT_TRUE(c.ok()) << engine << c.Problems();
+    EXPECT_EQ(DataDirOf(c.config), "/data/a") << engine;
+  }
+  const LoadedConfig later =
+      Load(text + "engine: redis\n",
+           {.file = "", .flags = {{"data_dir", "/data/a"}, {"redis.data_dir", "/data/b"}}});
+  EXPECT_EQ(later.config.redis.data_dir, "/data/b") << later.Problems();
+}
+
 TEST(Config, AMistypedEngineListsTheRealOnes) {
   const LoadedConfig c = Load(std::string(kGood), {.file = "", .flags = {{"engine", "mysql"}}});
   EXPECT_THAT(c.Problems(), HasSubstr("write postgresql, redis, valkey or rabbitmq"));
