@@ -12,6 +12,9 @@ namespace mainstay::agent {
 
 namespace {
 
+// RabbitMQ has no archive, but keeps its definitions in the storage that these sections name.
+bool UsesStorage(const engine::Description& engine) { return engine.has_backups || !engine.has_primary; }
+
 // The presets are those of config.proto.
 void CheckEngineOfBackups(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Backup& b = m.backup();
@@ -41,8 +44,8 @@ void CheckRestore(const v1::AgentConfig& m, const AddProblem& add) {
   if (!r.identity().empty())
     CheckAbsolute("restore.identity", r.identity(), "the file of the private key", add);
   if (r.cluster().empty()) return;
-  if (!EngineOf(m).has_server)
-    return add("restore.cluster", r.cluster(), "needs an engine with data", "remove it");
+  if (!UsesStorage(EngineOf(m)))
+    return add("restore.cluster", r.cluster(), "needs an engine with backups", "remove it");
   const std::string& url = r.url().empty() ? m.backup().url() : r.url();
   const absl::Status good =
       store::OpenObjectStore({url, r.url().empty() ? m.backup().credentials() : r.credentials(), ""})
@@ -80,7 +83,8 @@ void CheckBackup(const v1::AgentConfig& m, const AddProblem& add) {
   }
   if (!b.ca().empty()) CheckAbsolute("backup.ca", b.ca(), "the authorities' file", add);
   if (b.url().empty()) return;
-  if (!EngineOf(m).has_server) return add("backup.url", b.url(), "needs an engine with data", "remove it");
+  if (!UsesStorage(EngineOf(m)))
+    return add("backup.url", b.url(), "needs an engine with backups", "remove it");
   // Leave out the CA file: it may exist only on the member's machine.
   const absl::Status good =
       store::OpenObjectStore({.url = b.url(), .credentials_dir = b.credentials()}).status();
