@@ -8,6 +8,21 @@ namespace mainstay::agent {
 
 using election::Phase;
 
+namespace {
+
+election::AdminAsked ForElection(const rpc::AdminCommand& command) {
+  election::AdminAsked asked;
+  asked.id = command.id;
+  asked.target = command.target;
+  asked.force = rpc::RowOf(command.verb).Has(rpc::VerbRow::kLostWrites) && command.accept_loss;
+  asked.source_stopped = command.source_stopped;
+  asked.dry_run = command.dry_run;
+  asked.durability = command.durability;
+  return asked;
+}
+
+}  // namespace
+
 void Driver::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
   if (!running_) {
     done({election::AdminStatus::kRefused, "the agent is shutting down; ask another member"});
@@ -17,44 +32,37 @@ void Driver::Submit(const rpc::AdminCommand& command, std::function<void(rpc::Ad
 }
 
 void Driver::BeginAdmin(const rpc::AdminCommand& command) {
-  election::AdminAsked asked;
-  asked.id = command.id;
-  asked.target = command.target;
-  asked.force = rpc::RowOf(command.verb).Has(rpc::VerbRow::kLostWrites) && command.accept_loss;
-  asked.source_stopped = command.source_stopped;
-  asked.dry_run = command.dry_run;
-  asked.durability = command.durability;
+  election::AdminAsked asked = ForElection(command);
+  const auto decide = [&](election::AdminKind kind) {
+    asked.kind = kind;
+    Handle(std::move(asked));
+    // A pending switchover needs the replicas' current state: probe now instead of at the next interval.
+    const auto& admin = state_.admin;
+    if (admin.has_value() && admin->kind == election::AdminKind::kSwitchover &&
+        state_.phase == Phase::kPrimary)
+      engine_.ProbeNow();
+  };
   switch (command.verb) {
     case rpc::AdminVerb::kSwitchover:
-      asked.kind = election::AdminKind::kSwitchover;
-      break;
+      return decide(election::AdminKind::kSwitchover);
     case rpc::AdminVerb::kFailover:
-      asked.kind = election::AdminKind::kFailover;
-      break;
+      return decide(election::AdminKind::kFailover);
     case rpc::AdminVerb::kPause:
-      asked.kind = election::AdminKind::kPause;
-      break;
+      return decide(election::AdminKind::kPause);
     case rpc::AdminVerb::kResume:
-      asked.kind = election::AdminKind::kResume;
-      break;
+      return decide(election::AdminKind::kResume);
     case rpc::AdminVerb::kFence:
-      asked.kind = election::AdminKind::kFence;
-      break;
+      return decide(election::AdminKind::kFence);
     case rpc::AdminVerb::kUnfence:
-      asked.kind = election::AdminKind::kUnfence;
-      break;
+      return decide(election::AdminKind::kUnfence);
     case rpc::AdminVerb::kSetDurability:
-      asked.kind = election::AdminKind::kSetDurability;
-      break;
+      return decide(election::AdminKind::kSetDurability);
     case rpc::AdminVerb::kForget:
-      asked.kind = election::AdminKind::kForget;
-      break;
+      return decide(election::AdminKind::kForget);
     case rpc::AdminVerb::kPromote:
-      asked.kind = election::AdminKind::kPromote;
-      break;
+      return decide(election::AdminKind::kPromote);
     case rpc::AdminVerb::kDemote:
-      asked.kind = election::AdminKind::kDemote;
-      break;
+      return decide(election::AdminKind::kDemote);
     case rpc::AdminVerb::kUpgrade:
     case rpc::AdminVerb::kCheckUpgrade:
     case rpc::AdminVerb::kUndoUpgrade:
@@ -80,11 +88,6 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
                     "`mainstay broker` is only for RabbitMQ clusters");
       return;
   }
-  Handle(std::move(asked));
-  // A pending switchover needs the replicas' current state: probe now instead of at the next interval.
-  const auto& admin = state_.admin;
-  if (admin.has_value() && admin->kind == election::AdminKind::kSwitchover && state_.phase == Phase::kPrimary)
-    engine_.ProbeNow();
 }
 
 // Checks first that the restored data exist; if not, the database is not stopped.
