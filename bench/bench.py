@@ -9,6 +9,9 @@ Parts (choose with --only, default all):
   fence      from the deadline to "can acknowledge no more" (bench/fence)
   core       steps per second of the election's core (bench/core_bench)
 Figures of a part that is not measured now are kept from the last run, with their own date.
+
+Other benchmarks, each with a --help of its own: --peers [redis|failover], --engine rabbitmq, --backup, --transfers, --coordinator, --service,
+--dead-node, --sites, --upgrade, --hostile, --first-run, --hot-functions.
 """
 import argparse
 import datetime

@@ -17,13 +17,15 @@ CANNOT = 3  # the exit status of what this machine cannot do
 
 @dataclasses.dataclass(frozen=True)
 class Part:
-    """`prepare` may end with CANNOT: then the tests say what is missing, and are counted as skipped. `bound` (seconds) ends what hangs."""
+    """`prepare` may end with CANNOT: then the tests say what is missing, and are counted as skipped. `bound` (seconds) ends what hangs.
+    `suites` must each have a result, since ctest passes over a name that it does not know."""
     name: str
     about: str
     bound: int
     commands: tuple[tuple[str, ...], ...]
     prepare: tuple[tuple[str, ...], ...] = ()
     needs: tuple[str, ...] = ("build",)
+    suites: tuple[str, ...] = ()
 
 
 def build(preset: str, *targets: str) -> tuple[str, ...]:
@@ -106,13 +108,13 @@ def choose(words: list[str]) -> list[Part]:
             chosen[word] = PARTS[word]
         elif re.fullmatch(r"\w+=[\d.]+:[\w,]+", word):
             chosen[word] = on_version(word)
-        elif re.fullmatch(r"(integration|install|unit|conformance|alerts|monitoring|helm)_\w+", word):
+        elif re.fullmatch(r"[a-z]+_\w+", word):
             tests.append(word)
         else:
             raise Unknown(f"no part '{word}'; there are {', '.join(PARTS)}")
     if tests:
         about = ", ".join(name.removeprefix("integration_") for name in tests)
-        chosen["suites"] = Part("suites", about, 1800 * len(tests), (ctest("quick", "-R", labels(*tests)),))
+        chosen["suites"] = Part("suites", about, 1800 * len(tests), (ctest("quick", "-R", labels(*tests)),), suites=tuple(tests))
     out: list[Part] = []
     for part in chosen.values():
         out += [p for p in (*(PARTS[name] for name in part.needs), part) if p not in out]

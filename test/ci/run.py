@@ -4,6 +4,7 @@ import argparse
 import contextlib
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -67,6 +68,8 @@ def run(part: Part, path: pathlib.Path) -> results.Results:
                 found.failed.append(f"{part.name} ended with status {status}")
             if found.failed:
                 break
+    seen = {re.split(r"[: ]", line)[0] for line in (*found.passed, *found.failed, *found.skipped)}
+    found.failed += [f"{name} did not run; `ctest --test-dir build/quick -N` lists the suites" for name in part.suites if name not in seen]
     if not (found.passed or found.failed or found.skipped):
         found.passed.append(part.name)
     return found
@@ -117,7 +120,7 @@ def parser() -> argparse.ArgumentParser:
     p = argparse.ArgumentParser(prog="./dev test", formatter_class=argparse.RawDescriptionHelpFormatter, epilog=f"""parts:
 {about}
 
-./dev test integration_backup            one suite
+./dev test integration_backup            one suite; `ctest --test-dir build/quick -N` lists them
 ./dev test postgresql=18:backup,drill    suites on another version of a server; every version: ./dev test --versions --help
 ./dev test pods --engine redis           the pods of one chart under every fault, for half an hour: ./dev test pods --help""",
                                 description=f"Runs the named parts, or these: {' '.join(parts.STANDARD)}. Their output is in build/logs/test-PART.log.")

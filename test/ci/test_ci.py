@@ -47,11 +47,11 @@ class Runner(Scratch):
         with contextlib.redirect_stdout(io.StringIO()) as out:
             return run.run_all(list(chosen), self.folder / "logs", passed), out.getvalue()
 
-    def through_ctest(self, *classes):
+    def through_ctest(self, *classes, suites=()):
         (self.folder / "suite.py").write_text(SUITE)
         (self.folder / "CTestTestfile.cmake").write_text("".join(f"add_test({name} {sys.executable} suite.py -v {name})\n" for name in classes)
                                                          + "set_tests_properties(Hanging PROPERTIES TIMEOUT 1)\n")
-        return self.report(parts.Part("some", "", 100, (("ctest", "--test-dir", str(self.folder)),)))
+        return self.report(parts.Part("some", "", 100, (("ctest", "--test-dir", str(self.folder)),), suites=suites))
 
     def test_skipped_suites_and_cases_are_counted_and_named(self):
         status, out = self.through_ctest("Some", "Nothing", "Refusing")
@@ -59,6 +59,13 @@ class Runner(Scratch):
         self.assertIn("1 passed, 0 failed, 2 skipped; 1 single cases skipped", out)
         for line in ("Some, Some.test_page: no browser", "Nothing: no valkey", "Refusing: needs root"):
             self.assertIn(f"\n  {line}\n", out)
+
+    def test_a_misspelt_suite_fails_also_beside_a_right_one(self):
+        status, out = self.through_ctest("Some", "Nothing", suites=("Some", "Nothing", "Smoe"))
+        self.assertEqual(status, 1)
+        self.assertIn("1 passed, 1 failed, 1 skipped", out)
+        self.assertIn("Smoe did not run", out)
+        self.assertEqual(parts.choose(["tidy_pages", "unit_wire"])[-1].suites, ("tidy_pages", "unit_wire"))
 
     def test_skipped_cases_of_googletest(self):
         output = "[ RUN      ] A.Runs\n[       OK ] A.Runs (0 ms)\n[ RUN      ] A.Not\na.cc:1: Skipped\nneeds root\n[  SKIPPED ] A.Not (0 ms)\n[  SKIPPED ] A.Not\n"
@@ -146,6 +153,44 @@ class Commits(Scratch):
         self.commit(elsewhere='#include "b.h"\n' + body, edited="int a;\nlong b;\nlong c;\n")
         self.assertEqual(clang_tidy.changed_lines("HEAD~1", self.folder), {"edited.cc": [[2, 3]]})
         self.assertIsNone(clang_tidy.changed_lines("HEAD~5", self.folder))
+
+    def test_clang_tidy_compiles_a_file_that_lost_an_include(self):
+        self.commit(a='// A.\n#include "a.h"\n#include "b.h"\nint a;\n')
+        self.commit(a='// A.\n#include "a.h"\nint a;\n')
+        self.assertEqual(clang_tidy.changed_lines("HEAD~1", self.folder), {"a.cc": [[1, 1]]})
+
+
+class BuildFolder(Scratch):
+    """With the real script and presets, and a project of one file."""
+
+    def build(self, checkout):
+        done = subprocess.run([checkout / "dev", "build", "quick"], capture_output=True, text=True, timeout=120, check=False)
+        return done.returncode, done.stdout + done.stderr
+
+    def setUp(self):
+        super().setUp()
+        self.checkout = self.folder / "first"
+        (self.checkout / "build" / "deps" / "prometheus-cpp").mkdir(parents=True)
+        for name in ("dev", "CMakePresets.json"):
+            shutil.copy(parts.ROOT / name, self.checkout)
+        (self.checkout / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(one CXX)\nadd_library(one one.cc)\n")
+        (self.checkout / "one.cc").write_text("#ifdef NEW_FLAG\n#error the new flag\n#endif\n")
+        status, out = self.build(self.checkout)
+        self.assertEqual(status, 0, out)
+
+    def test_a_copied_checkout_builds_its_own_sources(self):
+        copy = shutil.copytree(self.checkout, self.folder / "second")
+        (copy / "one.cc").write_text("#error the copy\n")
+        self.assertIn("error: the copy", self.build(copy)[1])
+
+    def test_a_changed_preset_is_applied(self):
+        presets = self.checkout / "CMakePresets.json"
+        presets.write_text(presets.read_text().replace("-O0 -DNDEBUG", "-O0 -DNEW_FLAG"))
+        self.assertIn("error: the new flag", self.build(self.checkout)[1])
+
+    def test_help_deletes_nothing(self):
+        subprocess.run([self.checkout / "dev", "clean", "--help"], capture_output=True, timeout=60, check=True)
+        self.assertIn("no work to do", self.build(self.checkout)[1])
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """clang-tidy over the lines that changed since a commit, or over all files of a build; in parallel, remembering what was clean.
 
-A moved file has not changed, nor has one in which only #include lines did. A header is seen through a source that includes it. A file is skipped when nothing that its verdict depends on has changed: the text of the file and of all headers of ours that it
+A moved file has not changed, nor has one in which only #include lines did; one that has lost an #include must still compile alone. A header is seen through a source that includes it. A file is skipped when nothing that its verdict depends on has changed: the text of the file and of all headers of ours that it
 includes, its compile command, .clang-tidy. With --budget, no file is started after that many seconds; what was left out is said.
 
 usage: clang_tidy.py --build DIR [--jobs N] [--budget SECONDS] [--all] [--since COMMIT | --whole | path...]
@@ -93,8 +93,10 @@ def changed_lines(since, root=ROOT):
     if diff.returncode:
         return None
     out = {name: [[1, 1 << 20]] for name in git("ls-files", "--others", "--exclude-standard", "--", "*.cc", "*.h").stdout.split()}
-    path, number = "", 0
+    path, number, includes = "", 0, {}
     for line in diff.stdout.splitlines():
+        if re.match(r"[+-]\s*#\s*include", line) and path != "/dev/null":
+            includes[path] = includes.get(path, 0) + (1 if line[0] == "+" else -1)
         if line.startswith("+++ "):
             path = line[4:]
         elif line.startswith("@@"):
@@ -107,7 +109,7 @@ def changed_lines(since, root=ROOT):
                 else:
                     ranges.append([number, number])
             number += 1
-    return out
+    return {**{name: [[1, 1]] for name, more in includes.items() if more < 0}, **out}
 
 
 def only_changed(entries, changed, build):
