@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """clang-tidy over the lines that changed since a commit, or over all files of a build; in parallel, remembering what was clean.
 
-A moved file has not changed, nor has one in which only #include lines did; one that has lost an #include must still compile alone. A header is seen through a source that includes it. A file is skipped when nothing that its verdict depends on has changed: the text of the file and of all headers of ours that it
+A moved file has not changed, nor has one in which only #include lines did; one that has lost an #include must still compile alone.
+A header is seen through a source that includes it. A file is skipped when nothing that its verdict depends on has changed: the text of the file and of all headers of ours that it
 includes, its compile command, .clang-tidy. With --budget, no file is started after that many seconds; what was left out is said.
 
 usage: clang_tidy.py --build DIR [--jobs N] [--budget SECONDS] [--all] [--since COMMIT | --whole | path...]
