@@ -10,6 +10,7 @@
 
 #include <initializer_list>
 
+#include "agent/shim/environment.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
 #include "agent/shim/upgrade.h"
@@ -111,7 +112,10 @@ bool MountPrivateProc() {
   char path[1100];
   Text(path, sizeof path).Add(BinDirOf(o, o.paths.data_dir)).Add("/").Add(o.server);
   argv[0] = path;  // full path, so that it finds its own files and not those of a version in PATH
-  execve(path, const_cast<char* const*>(argv), const_cast<char* const*>(o.env));
+  const char* env[kMaxEnv + 1] = {};
+  memcpy(env, o.env, sizeof o.env);
+  env[o.env_count] = ExcuseReusedPid(o, mode);
+  execve(path, const_cast<char* const*>(argv), const_cast<char* const*>(env));
   fail(wire::Code::kExec, errno);
   _exit(127);
 }

@@ -1,5 +1,8 @@
 #include "agent/shim/environment.h"
 
+#include <stdlib.h>
+#include <sys/stat.h>
+
 namespace mainstay::shimd {
 namespace {
 
@@ -156,6 +159,23 @@ void MakeEnvironment(char** environ_in, Options* o) {
   } else {
     MakePlainEnvironment(environ_in, o);
   }
+}
+
+const char* ExcuseReusedPid(const Options& o, shim::wire::Mode mode) {
+  if (o.engine != Engine::kPostgresql || mode != shim::wire::Mode::kSession) return nullptr;
+  char path[1100], text[2400], number[24];
+  if (!Text(path, sizeof path).Add(o.paths.data_dir).Add("/postmaster.pid").ok() ||
+      ReadSmallFile(path, text, sizeof text) <= 0)
+    return nullptr;
+  Decimal(labs(strtol(text, nullptr, 10)), number);  // negative: a single-user backend
+  Text(path, sizeof path).Add("/proc/").Add(number).Add("/cwd");
+  struct stat cwd {};
+  struct stat data {};
+  if (stat(o.paths.data_dir, &data) != 0) return nullptr;
+  if (stat(path, &cwd) == 0 && cwd.st_dev == data.st_dev && cwd.st_ino == data.st_ino) return nullptr;
+  static char variable[48];
+  Text(variable, sizeof variable).Add("PG_GRANDPARENT_PID=").Add(number);
+  return variable;
 }
 
 size_t ToolEnvironment(const Options& o, shim::wire::Tool tool, const char** out) {

@@ -10,6 +10,11 @@ namespace mainstay::shimd {
 // Fills in `env`. Call it after all other options are set.
 void MakeEnvironment(char** environ_in, Options* o);
 
+// In a child. Without a PID namespace, the id in the postmaster.pid of a killed server can be another process's, such as
+// a thread of the agent after a reboot, and PostgreSQL would refuse to start while that lives. Returns the variable with
+// which pg_ctl excuses such an id, or null. PostgreSQL still checks that nothing uses the old shared memory.
+const char* ExcuseReusedPid(const Options& o, shim::wire::Mode mode);
+
 // Writes a tool's environment to `out` (capacity kMaxEnv + 2) and returns the count. Tools run in the C
 // locale because their output is parsed. The exception is initdb, which gives the cluster the locale of its
 // environment.

@@ -75,6 +75,7 @@ size_t TakeInput(const char** argv, size_t argc) {
     Text(passfile, sizeof passfile).Add("PGPASSFILE=").Add(request.passfile);
     env[n++] = passfile;
   }
+  if (const char* excuse = ExcuseReusedPid(o, mode)) env[n++] = excuse;
   env[n] = nullptr;
   if (strcmp(spec.program, "sh") == 0) {
     if (spec.tool == wire::Tool::kInitScripts) {

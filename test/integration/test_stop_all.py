@@ -2,7 +2,9 @@
 """All members are stopped in good order and started again: `Lost` shows every write that is gone, and nothing else."""
 import concurrent.futures
 import json
+import pathlib
 
+import procs
 from base import BOUND, ClusterCase, main
 
 HARMLESS = "holds no write of a client"
@@ -95,6 +97,22 @@ class Async(Case):
         self.old.ctl("switchover", self.standbys[0].name)
         self.c.wait_ready(BOUND, self.c.members)
         self.assert_no_alarm()
+
+
+class Reboot(ClusterCase):
+    """Without a process namespace the ids in the lock files of a killed server can be anybody's by now."""
+    OPTIONS = {"n": 1, "profile": "fast", "shim_mode": "session"}
+
+    def test_another_process_has_the_id_of_the_postmaster(self):
+        m = self.c.members[0]
+        m.kill_all()
+        other = procs.Proc("other", ["/usr/bin/sleep", "infinity"], "/dev/null", user=self.c.user, scratch=self.c.scratch)
+        self.addCleanup(other.kill)
+        for lock in (pathlib.Path(m.data_dir, "postmaster.pid"), pathlib.Path(m.run_dir, f".s.PGSQL.{m.pg_port}.lock")):
+            rest = lock.read_text(encoding="utf-8").partition("\n")[2]
+            lock.write_text(f"{other.pid}\n{rest}", encoding="utf-8")
+        m.start()
+        self.c.wait("it accepts writes", m.accepts_writes, BOUND)
 
 
 if __name__ == "__main__":

@@ -69,6 +69,18 @@ class Faults(UpgradeCase):
         self.assert_nothing_lost(c, load)
         c.amcheck()
 
+    def test_the_locks_of_killed_servers_name_processes_that_live(self):
+        """In a new container the process ids begin again, while the locks of the scratch servers' sockets stay on the volume."""
+        c = self.cluster(2).begin()
+        for m in c.members:
+            living = pathlib.Path(m.data_dir, "postmaster.pid").read_text(encoding="ascii")
+            for port in (m.pg_port, m.pg_port ^ 0x8000):
+                lock = pathlib.Path(m.data_dir).with_name(f".s.PGSQL.{port}.lock")
+                lock.write_text(living, encoding="ascii")
+                c.own(str(lock))
+        c.upgrade()
+        c.wait_major("18")
+
     def test_a_failing_pg_upgrade_is_not_tried_again_by_itself(self):
         c = self.cluster(2, overrides={"upgrade/start": "auto"}).add_gates()
         broken, at = (pathlib.Path(c.gates, f"{name}-linked") for name in ("broken", "at"))

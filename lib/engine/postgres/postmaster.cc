@@ -50,6 +50,8 @@ absl::StatusOr<uint32_t> Postmaster::StartAs(shim::StartKind kind, election::Epo
         absl::StrCat(dir_.path(), " is half rewound and must not be started: it will be cloned again"));
   }
   MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
+  for (const std::string& sockets : {options_.socket_dir, IsolatedSocketDir(options_)})
+    RemoveDeadSocketLock(sockets, options_.port);
   drop_sessions_();
   slots_.Starting();
   closed_starts_ = 0;  // another shim counts from the beginning

@@ -19,6 +19,7 @@
 #include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/upgrade_files.h"
+#include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/sql/risks.h"
 #include "lib/engine/postgres/sql/traits.h"
 
@@ -106,6 +107,8 @@ absl::Status Interruption(const absl::StatusOr<shim::ToolResult>& result) {
 absl::Status InitForUpgrade(shim::Client* shim, const Options& options, const UpgradeSurvey& survey,
                             int major, const std::string& dir, const std::string& more_settings,
                             MonoTime deadline) {
+  for (const int port : {int{options.port}, ScratchPort(options)})
+    RemoveDeadSocketLock(Postmaster::IsolatedSocketDir(options), port);
   shim::ToolRequest request;
   request.tool = shim::Tool::kInitScratch;
   // Only the database's user can reach its socket, and pg_hba.conf is replaced before it has a port.

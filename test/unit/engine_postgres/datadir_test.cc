@@ -2,6 +2,8 @@
 #include "lib/engine/postgres/datadir/datadir.h"
 
 #include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <filesystem>
@@ -139,6 +141,22 @@ TEST_F(DataDirTest, OnlyOwnOldDirectoriesAreListed) {
   make("data.old-before-the-upgrade", "mainstay.conf");
   EXPECT_EQ(Dir().OldDirectories(), (std::vector<std::string>{absl::StrCat(Path(), ".old-", now - 1),
                                                               absl::StrCat(Path(), ".old-", now)}));
+}
+
+TEST_F(DataDirTest, TheLockOfASocketGoesOnlyIfNothingListens) {
+  const std::string path = Path() + "/.s.PGSQL.5432", lock = path + ".lock";
+  Put(".s.PGSQL.5432.lock", "1\n");
+  {
+    sockaddr_un address{.sun_family = AF_UNIX};
+    ASSERT_EQ(path.copy(address.sun_path, sizeof address.sun_path - 1), path.size());
+    const UniqueFd server(socket(AF_UNIX, SOCK_STREAM, 0));
+    ASSERT_EQ(bind(server.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
+    ASSERT_EQ(listen(server.get(), 1), 0);
+    for (int knocks = 0; knocks < 4; ++knocks) RemoveDeadSocketLock(Path(), 5432);  // until its queue is full
+    EXPECT_TRUE(Exists(lock));
+  }
+  RemoveDeadSocketLock(Path(), 5432);
+  EXPECT_FALSE(Exists(lock));
 }
 
 }  // namespace

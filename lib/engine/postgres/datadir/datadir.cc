@@ -20,6 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "lib/base/file.h"
+#include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -40,16 +41,18 @@ uint64_t Inode(const std::string& dir) {
   return stat(dir.c_str(), &st) == 0 ? st.st_ino : 0;
 }
 
-bool AnswersOn(const std::string& socket_path) {
+std::string SocketPath(const std::string& dir, int port) { return absl::StrCat(dir, "/.s.PGSQL.", port); }
+
+// 0 if a process listens; otherwise the errno of the attempt.
+int Knock(const std::string& socket_path) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  if (socket_path.size() >= sizeof address.sun_path) return false;
+  if (socket_path.size() >= sizeof address.sun_path) return ENAMETOOLONG;
   memcpy(address.sun_path, socket_path.c_str(), socket_path.size());
   const UniqueFd fd(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (!fd.valid()) return false;
-  // EAGAIN: a process listens, but its queue is full.
-  return connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 ||
-         errno == EAGAIN;
+  if (fd.valid() && connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
+    return 0;
+  return errno == EAGAIN ? 0 : errno;  // EAGAIN: its queue is full
 }
 
 bool RunsIn(int64_t pid, const std::string& dir) {
@@ -101,6 +104,16 @@ absl::Status Remove(const std::string& path) {
     return ErrnoStatus(errno, "removing", path);
   }
   return SyncDir(DirName(path));
+}
+
+void RemoveDeadSocketLock(const std::string& dir, int port) {
+  const std::string path = SocketPath(dir, port), lock = path + ".lock";
+  if (!Exists(lock)) return;
+  if (const int error = Knock(path); error != ECONNREFUSED && error != ENOENT) return;
+  // No reason to fail: the server removes it itself unless the id is in use.
+  if (unlink(lock.c_str()) != 0 && errno != ENOENT)
+    Log(LogLevel::kWarn, "postgres", "the lock of a dead server's socket stays",
+        {{"error", ErrnoStatus(errno, "removing", lock)}});
 }
 
 bool WaitsForArchive(const std::string& status, int64_t unix_ms) {
@@ -270,8 +283,8 @@ absl::Status DataDir::CheckUnused() const {
   const auto file = ParsePidFile(*text);
   if (!file.ok())
     return absl::OkStatus();  // left by a crash in the middle of writing: PostgreSQL says what to do
-  const bool answers = !file->socket_dir.empty() && file->port > 0 &&
-                       AnswersOn(absl::StrCat(file->socket_dir, "/.s.PGSQL.", file->port));
+  const bool answers =
+      !file->socket_dir.empty() && file->port > 0 && Knock(SocketPath(file->socket_dir, file->port)) == 0;
   if (!answers && !RunsIn(file->pid, path_)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat("the data directory ", path_, " is in use by another PostgreSQL (process ", file->pid,

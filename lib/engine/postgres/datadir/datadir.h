@@ -105,6 +105,9 @@ class DataDir {
 absl::Status Touch(const std::string& path);
 absl::Status Remove(const std::string& path);
 bool Exists(const std::string& path);
+// A server that was killed leaves the lock of its socket, and the next one refuses to start if any process has the id in
+// it by then, as is likely in a new container. Removes that lock if nothing listens on the socket.
+void RemoveDeadSocketLock(const std::string& dir, int port);
 // True if a WAL segment has been waiting for the archiver since before `unix_ms`. `status`:
 // pg_wal/archive_status.
 bool WaitsForArchive(const std::string& status, int64_t unix_ms);
