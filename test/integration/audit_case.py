@@ -18,9 +18,13 @@ from pki import Authority, Secret
 TLS_NAME = "agent.demo.mainstay"
 REWRITE = "--rewrite" in sys.argv
 ADMINISTRATOR = "alice"
-# test_backup_audit.py provokes these.
+# test_audit.py provokes all actions but these, which test_backup_audit.py, test_source.py, test_upgrade.py and
+# test_upgrade_versions.py check with Page.assert_written.
 BACKUP_ACTIONS = ("archive.begin", "archive.store", "backup", "backup.drill", "backup.dump", "backup.make", "end-backup-job", "prepare-restore", "restore",
                   "restore.prepare")
+SOURCE_ACTIONS = ("demote", "dry-run", "promote", "role.lead_standbys")
+UPGRADE_ACTIONS = ("check-upgrade", "database.swap_upgraded", "database.upgrade", "finish-upgrade", "upgrade")
+UNDO_ACTIONS = ("undo-upgrade",)
 
 
 class AuditMember(outputs.Piped, Member):
@@ -123,6 +127,15 @@ class Case(unittest.TestCase):
         return self.c.wait(f"{member.name}: a log line with {text!r}", found, timeout)
 
 
+def audit_lines(members):
+    """The complete audit lines of members whose agents write into log files."""
+    lines = []
+    for m in members:
+        with open(m.agent_log, encoding="utf-8", errors="replace") as f:
+            lines += [line for line in f if line.endswith("\n") and '"logger":"audit"' in line]
+    return [line.rstrip("\n") for line in lines]
+
+
 class Page:
     """docs/AUDIT.md: its table of events; the page of examples, which come from here."""
     PATH = os.path.join(outputs.ROOT, "docs", "AUDIT.md")
@@ -143,8 +156,14 @@ class Page:
         missing = sorted(k for k in told - set(seen) if k[1] != "failed" and provoked(k[0]))
         test.assertEqual(missing, [], "documented and not seen")
 
+    def assert_written(self, actions, members, test):
+        """The agents' logs have these actions with their documented stages, and every audit line fits the schema."""
+        entries = [outputs.parse(line.encode()) for line in audit_lines(members)]
+        self.compare({(e["action"], e["stage"]) for e in entries}, lambda action: action in actions, test)
+
     def events(self, seen, test):
-        self.compare(seen, lambda action: action not in ("audit.dropped", *BACKUP_ACTIONS), test)
+        elsewhere = ("audit.dropped", *BACKUP_ACTIONS, *SOURCE_ACTIONS, *UPGRADE_ACTIONS, *UNDO_ACTIONS)
+        self.compare(seen, lambda action: action not in elsewhere, test)
         table = self.documented()
         entries = []
         for action, stages in table.items():

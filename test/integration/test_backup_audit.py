@@ -2,9 +2,8 @@
 """Every event of backups that docs/AUDIT.md lists is written by real agents, and fits the schema."""
 import time
 
-import outputs
 from archive_case import ArchivingCluster
-from audit_case import BACKUP_ACTIONS, Page
+from audit_case import BACKUP_ACTIONS, Page, audit_lines
 from base import BOUND, main
 from coordinator_case import ClusterWithCoordinators, CoordinatorCase, wait_step
 
@@ -17,11 +16,8 @@ class Events(CoordinatorCase):
     CLUSTER = Fleet
     OPTIONS = {"n": 2, "profile": "fast", "overrides": {"backup/dumps": {"interval": "1m"}}}
 
-    def lines(self):
-        return [line for m in self.c.members for line in m.agent_text().split("\n")[:-1] if '"logger":"audit"' in line]
-
     def written(self, action, stage):
-        self.c.wait(f"{action} {stage}", lambda: any(f'"stage":"{stage}","action":"{action}"' in line for line in self.lines()), 3 * BOUND, 1)
+        self.c.wait(f"{action} {stage}", lambda: any(f'"stage":"{stage}","action":"{action}"' in line for line in audit_lines(self.c.members)), 3 * BOUND, 1)
 
     def test_every_event(self):
         primary, storage = self.c.primary(), self.c.storage.storage
@@ -49,9 +45,7 @@ class Events(CoordinatorCase):
         self.written("end-backup-job", "completed")
         self.c.ask("restore", "--in-place", "--time", then, "--yes")
         self.written("restore", "completed")
-
-        entries = [outputs.parse(line.encode()) for line in self.lines()]
-        Page().compare({(e["action"], e["stage"]) for e in entries}, lambda action: action in BACKUP_ACTIONS, self)
+        Page().assert_written(BACKUP_ACTIONS, self.c.members, self)
 
 
 if __name__ == "__main__":

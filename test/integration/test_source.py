@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A live database moves in from a plain PostgreSQL and back, and two sites swap, under counted writes (docs/MOVING.md)."""
+from audit_case import SOURCE_ACTIONS, Page
 from base import main, say
 from source_sites import SourceCase, assert_nothing_lost, swap
 
@@ -41,6 +42,7 @@ class Moving(SourceCase):
         site.wait_green()
         assert_nothing_lost(load, old, *site.members)
         self.assertEqual(site.nonces(), nonces)
+        Page().assert_written(SOURCE_ACTIONS, site.members, self)
 
     def test_two_sites_swap_and_swap_back(self):
         sites = self.two_sites(linked=False)

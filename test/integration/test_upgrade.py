@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """PostgreSQL gets its next major version under counted writes, by the steps of docs/MAJOR_UPGRADE.md."""
 import procs
+from audit_case import UPGRADE_ACTIONS, Page
 from base import main, say
 from upgrade_cluster import UpgradeCase
 
@@ -39,6 +40,7 @@ class Upgrade(UpgradeCase):
         c.wait("the table is analyzed", lambda: c.primary().superuser(analyzed, "app") == "t", 60)
         self.assert_refused(c, "--undo", "--accept-loss", because="no member keeps the data")
         c.wait_green()
+        Page().assert_written(UPGRADE_ACTIONS, c.members, self)
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 """Each major version goes to the newest under counted writes, in clusters of several shapes; and the way back."""
 import os
 
+from audit_case import UNDO_ACTIONS, Page
 from base import main
 from harness import APP
 from upgrade_cluster import UpgradeCase, bin_dir
@@ -130,6 +131,7 @@ class WayBack(UpgradeCase):
         c.ask("upgrade", "--finish")
         c.wait_major("18")
         self.assert_nothing_lost(c, load)
+        Page().assert_written(UNDO_ACTIONS, c.members, self)
 
     def test_the_hold_ends_by_itself(self):
         c = self.cluster(overrides={"upgrade/hold": "5s"}).begin()
