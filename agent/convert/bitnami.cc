@@ -87,8 +87,7 @@ void BitnamiResources(Conversion* c, Field pods, View usual) {
     Skip(pods["resourcesPreset"], "resources are given");
     return TakeResources(c, pods["resources"]);
   }
-  // Before these versions of the charts the default was `none`.
-  const int since = c->chart == "postgresql" ? 15 : c->chart == "redis" ? 19 : 13;
+  const int since = c->chart->bitnami_presets_since;
   int major = 0;
   const bool known = absl::SimpleAtoi(c->version.substr(0, c->version.find('.')), &major);
   if (!pods["resourcesPreset"] && !known)
@@ -134,14 +133,14 @@ void BitnamiPresets(Conversion* c, Field pods) {
 }
 
 void BitnamiEnvironment(Conversion* c, Field pods) {
-  const std::string env = c->chart == "rabbitmq" ? "rabbitmq.extraEnv" : c->chart + ".env";
+  const std::string env(c->chart->env), env_from = absl::StrCat(c->chart->name, ".envFrom");
   for (const Field variable : pods["extraEnvVars"].Elements()) {
     if (IsOneOf(variable["name"].text(),
                 "BITNAMI_* POSTGRES* REDIS_* ALLOW_EMPTY_PASSWORD RABBITMQ_*PASSWORD RABBITMQ_FORCE_BOOT "
                 "RABBITMQ_PLUGINS RABBITMQ_LOAD_DEFINITIONS RABBITMQ_ERL_COOKIE RABBITMQ_USERNAME "
                 "RABBITMQ_VHOST*"))
       Refuse(variable,
-             absl::StrCat("it is for the scripts of Bitnami's image; see ", c->chart, ".parameters"));
+             absl::StrCat("it is for the scripts of Bitnami's image; see ", c->chart->name, ".parameters"));
   }
   c->Take(pods["extraEnvVars"], "env", env);
   for (const View kind : {"CM", "Secret"}) {
@@ -149,8 +148,8 @@ void BitnamiEnvironment(Conversion* c, Field pods) {
     if (!name || c->IsTemplate(name) || !name.node()->IsScalar()) continue;
     Node source;
     source.Put(kind == "CM" ? "configMapRef" : "secretRef", Node::Map({{"name", name.text()}}));
-    c->values.At(c->chart + ".envFrom").Append(std::move(source));
-    Change(name, c->chart + ".envFrom; variables for the scripts of Bitnami's image have no effect");
+    c->values.At(env_from).Append(std::move(source));
+    Change(name, env_from + "; variables for the scripts of Bitnami's image have no effect");
   }
 }
 
@@ -213,7 +212,7 @@ void BitnamiBegin(Conversion* c) {
 
 void BitnamiPods(Conversion* c, Field pods, View preset) {
   BitnamiResources(c, pods, preset);
-  if (!c->Flag(pods["persistence.enabled"], true) && c->chart != "postgresql") {
+  if (!c->Flag(pods["persistence.enabled"], true) && !c->chart->needs_volume) {
     c->Apply(pods["persistence"], R"(
 enabled | flag |
 medium | oneof Memory | emptyDir.

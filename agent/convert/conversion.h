@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "agent/convert/chart.h"
 #include "agent/convert/convert.h"
 #include "agent/convert/tree.h"
 
@@ -60,7 +61,7 @@ struct Conversion {
   void Step(View text);
 
   const Options* options = nullptr;
-  std::string chart;             // postgresql, redis or rabbitmq
+  const Chart* chart = nullptr;
   std::string alias;             // the chart's name in its labels
   std::string name;              // of the cluster; empty if only the Helm release had one
   std::string release, version;  // of the Helm release and its chart, if the file tells them

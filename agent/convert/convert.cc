@@ -7,10 +7,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "agent/convert/postgres.h"
 #include "agent/convert/report.h"
 #include "agent/convert/sources.h"
-#include "agent/convert/standby.h"
 #include "agent/convert/words.h"
 #include "lib/base/strings.h"
 
@@ -18,18 +16,6 @@ namespace mainstay::convert {
 namespace {
 
 constexpr size_t kMaxClusters = 200;
-constexpr char kCharts[] = "postgresql redis rabbitmq";
-
-// Keys that only one of Bitnami's three charts has.
-constexpr char kBitnamiKeys[] = R"(
-postgresql primary readReplicas postgresqlUsername postgresqlPassword postgresqlDatabase postgresqlDataDir
-  postgresqlSharedPreloadLibraries auth.database auth.postgresPassword auth.enablePostgresUser auth.secretKeys
-  auth.replicationPassword global.postgresql shmVolume,
-redis master replica slave sentinel commonConfiguration usePassword cluster.slaveCount auth.enabled auth.sentinel
-  auth.acl global.redis,
-rabbitmq clustering auth.erlangCookie auth.existingErlangSecret auth.existingPasswordSecret auth.securePassword
-  extraPlugins communityPlugins loadDefinition memoryHighWatermark extraConfiguration advancedConfiguration
-)";
 
 constexpr char kObjectRules[] = R"(
 metadata.namespace | skip | give it to helm as --namespace
@@ -66,24 +52,24 @@ void AddDocument(Node node, std::vector<Node>* documents) {
   for (Node& item : (listed ? field["items"] : field).node()->items) AddDocument(std::move(item), documents);
 }
 
-// The chart whose keys these are; "" if they tell none or several.
-std::string ChartOfValues(Field values) {
-  std::vector<std::string> fitting;
-  for (const std::string& row : Words(kBitnamiKeys, ",")) {
-    const std::vector<std::string> keys = Words(row);
-    if (absl::EndsWith(values["image.repository"].text(), "/" + keys[0])) return keys[0];
-    if (std::any_of(keys.begin() + 1, keys.end(),
+// The chart whose keys these are; null if they tell none or several.
+const Chart* ChartOfValues(Field values) {
+  std::vector<const Chart*> fitting;
+  for (const Chart* chart : kCharts) {
+    if (absl::EndsWith(values["image.repository"].text(), absl::StrCat("/", chart->name))) return chart;
+    const std::vector<std::string> keys = Words(chart->bitnami_keys);
+    if (std::any_of(keys.begin(), keys.end(),
                     [&](const std::string& k) { return values[k].node() != nullptr; }))
-      fitting.push_back(keys[0]);
+      fitting.push_back(chart);
   }
-  return fitting.size() == 1 ? fitting[0] : "";
+  return fitting.size() == 1 ? fitting[0] : nullptr;
 }
 
-Cluster& AddCluster(Input* input, Source source, size_t document, Field root, View chart, View key) {
+Cluster& AddCluster(Input* input, Source source, size_t document, Field root, const Chart& chart, View key) {
   Cluster& cluster =
-      input->clusters.emplace_back(Cluster{source, document, std::string(key.empty() ? chart : key)});
+      input->clusters.emplace_back(Cluster{source, document, std::string(key.empty() ? chart.name : key)});
   cluster.conversion.root = root;
-  cluster.conversion.chart = std::string(chart);
+  cluster.conversion.chart = &chart;
   return cluster;
 }
 
@@ -92,17 +78,15 @@ bool FindSubcharts(Input* input, size_t document, Field values) {
   const size_t before = input->clusters.size();
   for (const Field entry : values.Entries()) {
     // The name of the chart, or an alias that ends with it.
-    const std::string chart = IsOneOf(entry.key(), "postgresql *-postgresql") ? "postgresql"
-                              : IsOneOf(entry.key(), "redis *-redis")         ? "redis"
-                              : IsOneOf(entry.key(), "rabbitmq *-rabbitmq")   ? "rabbitmq"
-                                                                              : "";
-    if (chart.empty() || !entry.IsMap() || absl::StartsWith(entry.key(), "external")) continue;
-    AddCluster(input, Source::kBitnami, document, entry, chart, entry.key()).subchart = true;
+    const std::string key = entry.key();
+    const Chart* const chart = ChartNamed(key.substr(key.rfind('-') + 1));
+    if (chart == nullptr || !entry.IsMap() || absl::StartsWith(key, "external")) continue;
+    AddCluster(input, Source::kBitnami, document, entry, *chart, key).subchart = true;
     if (!values["global"].IsMap()) continue;
     // Helm hands `global` down. Only these keys of it mean something to the chart.
     Node shared;
     for (const Field global : values["global"].Entries()) {
-      if (global.key() == chart ||
+      if (global.key() == chart->name ||
           IsOneOf(global.key(), "imageRegistry imagePullSecrets storageClass defaultStorageClass"))
         shared.Key("global").Put(global.key(), *global.node());
     }
@@ -111,13 +95,13 @@ bool FindSubcharts(Input* input, size_t document, Field values) {
   return input->clusters.size() > before;
 }
 
-void FindInValues(Input* input, size_t document, Field values, const std::string& told, View key) {
+void FindInValues(Input* input, size_t document, Field values, const Chart* told, View key) {
   // Bitnami's postgresql-ha has its servers below `postgresql`, with other keys.
   if (values["pgpool"]) return;
-  const std::string chart = told.empty() ? ChartOfValues(values) : told;
-  const bool certain = !told.empty() || (!chart.empty() && (values["primary"] || values["architecture"]));
+  const Chart* const chart = told != nullptr ? told : ChartOfValues(values);
+  const bool certain = told != nullptr || (chart != nullptr && (values["primary"] || values["architecture"]));
   if (!certain && FindSubcharts(input, document, values)) return;
-  if (!chart.empty()) AddCluster(input, Source::kBitnami, document, values, chart, key);
+  if (chart != nullptr) AddCluster(input, Source::kBitnami, document, values, *chart, key);
 }
 
 void MoveDown(Node* node, int lines) {
@@ -136,7 +120,7 @@ void FindInRelease(Input* input, size_t document, Field source, const Options& o
   const Field root(&input->documents[document]), helm = source["helm"];
   const std::string path =
       root["spec.chart.spec.chart"].Or(root["spec.chartRef.name"]).Or(source["chart"]).text();
-  const std::string chart = path.substr(path.rfind('/') + 1);
+  const Chart* const named = ChartNamed(path.substr(path.rfind('/') + 1));
   const Field values = root["spec.values"].Or(helm["valuesObject"]).Or(helm["values"]);
   for (const Field more : {root["spec.valuesFrom"], helm["valueFiles"], helm["parameters"]}) {
     if (!more) continue;
@@ -155,7 +139,7 @@ void FindInRelease(Input* input, size_t document, Field source, const Options& o
   }
   if (!values.IsMap()) return;
   const size_t before = input->clusters.size();
-  if (const std::string told = IsOneOf(chart, kCharts) ? chart : options.bitnami; !told.empty()) {
+  if (const Chart* told = named != nullptr ? named : ChartNamed(options.bitnami); told != nullptr) {
     FindInValues(input, document, values, told, root["metadata.name"].text());
   } else {
     FindSubcharts(input, document, values);
@@ -174,19 +158,19 @@ void FindClusters(Input* input, size_t document, const Options& options) {
                     name = root["metadata.name"].text();
   const std::string type = absl::StrCat(version.substr(0, version.find('/')), "/", kind);
   if (type == "acid.zalan.do/postgresql") {
-    AddCluster(input, Source::kZalando, document, root, "postgresql", name);
+    AddCluster(input, Source::kZalando, document, root, kPostgresqlChart, name);
   } else if (type == "postgresql.cnpg.io/Cluster") {
-    AddCluster(input, Source::kCloudNativePg, document, root, "postgresql", name);
+    AddCluster(input, Source::kCloudNativePg, document, root, kPostgresqlChart, name);
   } else if (IsOneOf(type, "databases.spotahome.com/RedisFailover storage.spotahome.com/RedisFailover")) {
-    AddCluster(input, Source::kSpotahome, document, root, "redis", name);
+    AddCluster(input, Source::kSpotahome, document, root, kRedisChart, name);
   } else if (type == "rabbitmq.com/RabbitmqCluster") {
-    AddCluster(input, Source::kRabbitmqCluster, document, root, "rabbitmq", name);
+    AddCluster(input, Source::kRabbitmqCluster, document, root, kRabbitmqChart, name);
   } else if (IsOneOf(type, "helm.toolkit.fluxcd.io/HelmRelease argoproj.io/Application")) {
     for (const Field source : root["spec.sources"].Elements())
       FindInRelease(input, document, source, options);
     if (!root["spec.sources"]) FindInRelease(input, document, root["spec.source"], options);
   } else if (root.IsMap() && (kind.empty() || version.empty()) && !root["spec"]) {
-    FindInValues(input, document, root, options.bitnami, "");
+    FindInValues(input, document, root, ChartNamed(options.bitnami), "");
   }
 }
 
@@ -207,12 +191,11 @@ void ConvertCluster(Cluster* cluster, bool nested) {
     c->has_templates = true;
     if (nested) c->Take(c->root["enabled"], "flag", "enabled");
     Skip(c->root["enabled"], "it is for a parent chart");
-    TakeName(c, c->root["global"].Key(c->chart)["fullnameOverride"].Or(c->root["fullnameOverride"]));
-    (c->chart == "postgresql" ? FromBitnamiPostgresql
-     : c->chart == "redis"    ? FromBitnamiRedis
-                              : FromBitnamiRabbitmq)(c);
+    TakeName(c, c->root["global"].Key(c->chart->name)["fullnameOverride"].Or(c->root["fullnameOverride"]));
+    c->chart->from_bitnami(c);
   } else {
-    for (const View key : {"apiVersion", "kind"}) Accept(c->root[key], "the chart " + c->chart);
+    for (const View key : {"apiVersion", "kind"})
+      Accept(c->root[key], absl::StrCat("the chart ", c->chart->name));
     TakeName(c, c->root["metadata.name"]);
     c->Apply(c->root, kObjectRules);
     c->AddDefaults(c->root, "spec: {}");
@@ -222,11 +205,7 @@ void ConvertCluster(Cluster* cluster, bool nested) {
      : cluster->source == Source::kSpotahome     ? FromSpotahome
                                                  : FromRabbitmqCluster)(c);
   }
-  if (c->chart == "postgresql") {
-    UseGivenStorage(c);
-    ReviewScripts(c);
-    KeepPasswordsOfSource(c);
-  }
+  if (c->chart->finish != nullptr) c->chart->finish(c);
   if (!c->Value("topologySpreadConstraints"))
     c->Remark(Verdict::kChanged, "spread",
               "the chart spreads the members evenly over the nodes; see topologySpreadConstraints");
@@ -245,7 +224,7 @@ absl::Status Choose(Input* input, const Options& options) {
     const Field space = Field(&input->documents[cluster.document])["metadata.namespace"];
     if (space && std::count(names.begin(), names.end(), cluster.key) > 1) cluster.key += "-" + space.text();
     const std::string first =
-        ConsistsOf(cluster.key, "-._") ? Cut(cluster.key, 63) : cluster.conversion.chart;
+        ConsistsOf(cluster.key, "-._") ? Cut(cluster.key, 63) : std::string(cluster.conversion.chart->name);
     cluster.key = first;
     for (int n = 2; std::find(keys.begin(), keys.end(), cluster.key) != keys.end(); ++n)
       cluster.key = absl::StrCat(first, "-", n);
@@ -275,8 +254,8 @@ absl::Status Choose(Input* input, const Options& options) {
   const auto bitnami = [](const Cluster& cluster) { return cluster.source == Source::kBitnami; };
   if (!options.bitnami.empty() && std::none_of(input->clusters.begin(), input->clusters.end(), bitnami))
     return absl::InvalidArgumentError("--bitnami is for values, and these are manifests; leave it out");
-  const auto postgres = [](const Cluster& cluster) { return cluster.conversion.chart == "postgresql"; };
-  if (!options.backup_url.empty() && std::none_of(input->clusters.begin(), input->clusters.end(), postgres))
+  const auto takes_url = [](const Cluster& cluster) { return cluster.conversion.chart->takes_backup_url; };
+  if (!options.backup_url.empty() && std::none_of(input->clusters.begin(), input->clusters.end(), takes_url))
     return absl::InvalidArgumentError(
         "--backup-url is for PostgreSQL, and no such cluster is converted; leave it out");
   return absl::OkStatus();
@@ -329,7 +308,7 @@ std::string NextSteps(const Input& input, bool nested) {
   std::string out;
   for (const Cluster& cluster : input.clusters) {
     absl::StrAppend(&out, "\n", nested ? absl::StrCat("The values below `", cluster.key, ":`") : "The values",
-                    " are for the chart ", cluster.conversion.chart,
+                    " are for the chart ", cluster.conversion.chart->name,
                     cluster.conversion.follows ? ". The new cluster copies its source, and follows it.\n"
                                                : ". The new cluster starts without data.\n");
     for (const std::string& step : cluster.conversion.steps) absl::StrAppend(&out, "- ", step, "\n");
@@ -366,7 +345,7 @@ absl::StatusOr<Result> Convert(const std::string& text, const Options& options) 
     Conversion& c = cluster.conversion;
     c.options = &options;
     c.documents = documents;
-    c.alias = nested ? cluster.key : c.chart;
+    c.alias = nested ? cluster.key : std::string(c.chart->name);
     ConvertCluster(&cluster, nested);
     input.problems.insert(input.problems.end(), c.problems.begin(), c.problems.end());
     if (nested) {

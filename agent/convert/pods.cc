@@ -67,7 +67,7 @@ std::string AddVariable(Conversion* c, Node variable, View target) {
   if (name.empty()) return "it has no name";
   if (IsOneOf(name, kOwnVariables)) return "the chart sets this variable itself";
   // CloudNativePG's images have no scripts; Spilo's and Bitnami's are configured this way.
-  if (c->chart == "postgresql" && c->old_labels.Find("cnpg.io/cluster") == nullptr &&
+  if (c->chart->sources_have_scripts && c->old_labels.Find("cnpg.io/cluster") == nullptr &&
       (!IsOneOf(name, "LANG LC_* TZ PG*") || IsOneOf(name, "PGPASSWORD* PGUSER_*")))
     return "the old image's scripts are gone; if the server itself reads it, add it to postgresql.env";
   c->values.At(target).Append(std::move(variable));
@@ -93,7 +93,7 @@ bool TakeEach(Conversion* c, Field list, View how, View target) {
       Refuse(item, why);
     } else if (how == "volumes" && VolumeName(item["name"].text()) != item["name"].text()) {
       Change(item, "extraVolumes; its name begins with extra-, because the chart has a volume of that name");
-    } else if (how == "containers" && !c->has_templates && c->chart == "postgresql") {
+    } else if (how == "containers" && !c->has_templates && c->chart->sources_have_scripts) {
       Change(item, absl::StrCat(target, "; it gets neither the data's volume nor variables of the operator"));
     } else {
       Accept(item, target);
@@ -120,17 +120,20 @@ fsGroup | differs | the volumes belong to `gid`
   return true;
 }
 
+// 602 for {"6", "2"}; a version without a minor one gets `minor`. -1: it is no version.
+int Ordinal(const std::vector<std::string>& parts, int minor) {
+  int major = 0;
+  if (parts.empty() || !absl::SimpleAtoi(parts[0], &major) || major > 99) return -1;
+  if (parts.size() > 1 && (!absl::SimpleAtoi(parts[1], &minor) || minor > 99)) return -1;
+  return major * 100 + minor;
+}
+
 // Tags of upstream's images begin with the version.
-std::string VersionOf(View tag, const std::string& chart) {
+std::string VersionOf(View tag, const Chart& chart) {
   std::vector<std::string> parts = Words(tag.substr(0, tag.find_first_not_of("0123456789.")), ".");
-  int major = 0, minor = 99;
-  if (parts.empty() || !absl::SimpleAtoi(parts[0], &major) || major > 99) return "";
-  if (parts.size() > 1 && (!absl::SimpleAtoi(parts[1], &minor) || minor > 99)) return "";
-  if (major * 100 + minor < (chart == "postgresql" ? 1300 : chart == "redis" ? 602 : 310)) return "";
+  if (Ordinal(parts, 99) < Ordinal(Words(chart.oldest_version, "."), 0)) return "";
   std::string version = parts[0];
-  // Bitnami's 16.4.0 is PostgreSQL 16.4.
-  for (size_t i = 1; i < std::min<size_t>(parts.size(), chart == "postgresql" ? 2 : 3); ++i)
-    version += "." + parts[i];
+  for (size_t i = 1; i < std::min(parts.size(), chart.version_parts); ++i) version += "." + parts[i];
   return version;
 }
 
@@ -187,7 +190,7 @@ void TakeResources(Conversion* c, Field resources) {
     if (!most.empty() && Amount(most) < Amount(asked)) {
       c->SetText(limit, asked);
       c->Remark(Verdict::kChanged, limit, "raised to the request");
-    } else if (most.empty() && what == "memory" && c->chart == "rabbitmq") {
+    } else if (most.empty() && what == "memory" && c->chart->needs_memory_limit) {
       c->SetText(limit, Amount(asked) > Amount("2Gi") ? asked : "2Gi");
       c->Remark(Verdict::kChanged, limit,
                 "the request, at least 2Gi: the chart derives the memory alarm from it");
@@ -200,16 +203,12 @@ void TakeResources(Conversion* c, Field resources) {
 
 void TakeVersion(Conversion* c, Field field, View tag, View note) {
   if (!IsOpen(field) || c->IsTemplate(field)) return;
-  const std::string version = VersionOf(tag, c->chart);
+  const std::string version = VersionOf(tag, *c->chart);
   if (version.empty()) {
-    return Refuse(field, absl::StrCat("it names no version from ",
-                                      c->chart == "postgresql" ? "13"
-                                      : c->chart == "redis"    ? "6.2"
-                                                               : "3.10",
+    return Refuse(field, absl::StrCat("it names no version from ", c->chart->oldest_version,
                                       " on, so you get the chart's own; see image.tag"));
   }
-  c->Write(field, "image.tag", Node::String(c->chart == "rabbitmq" ? version + "-management" : version),
-           note);
+  c->Write(field, "image.tag", Node::String(absl::StrCat(version, c->chart->tag_suffix)), note);
 }
 
 void TakeImage(Conversion* c, Field image) {
@@ -230,11 +229,12 @@ void TakeImage(Conversion* c, Field image) {
   const bool numbered = !tag.empty() && tag[0] >= '0' && tag[0] <= '9';
   const bool upstream =
       IsOneOf(repository, "redis rabbitmq postgres */redis */rabbitmq */postgresql */postgres");
-  if (upstream && numbered && VersionOf(tag, c->chart).empty()) return TakeVersion(c, image, tag, "");
+  if (upstream && numbered && VersionOf(tag, *c->chart).empty()) return TakeVersion(c, image, tag, "");
   c->SetText("image.repository", repository);
   if (!tag.empty() || digest.empty()) c->SetText("image.tag", tag.empty() ? "latest" : tag);
   if (!digest.empty()) c->SetText("image.digest", digest);
-  if (c->chart == "redis" && absl::StrContains(repository, "valkey")) c->SetText("engine", "valkey");
+  if (const View fork = c->chart->fork; !fork.empty() && absl::StrContains(repository, fork))
+    c->SetText("engine", fork);
   Accept(image, "image");
 }
 

@@ -63,7 +63,7 @@ void TakeTerm(Conversion* c, Field item, const std::string& target, bool apart) 
   Node copy = *item.node();
   const Field term = Field(&copy)["podAffinityTerm"].Or(Field(&copy));
   const Fit fit = FitOf(c, term["labelSelector"]);
-  if (fit.excluded && fit.certain > 0 && c->chart == "redis" && Mentions(*term.node(), "sentinel"))
+  if (fit.excluded && fit.certain > 0 && c->chart->has_sentinel && Mentions(*term.node(), "sentinel"))
     return Refuse(item, "it names the pods of Sentinel, which are gone: the agents answer on its port");
   const bool own = !fit.excluded && fit.certain + (apart ? fit.likely : 0) > 0;
   if (own) SelectMembers(*c, term.node());

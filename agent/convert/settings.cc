@@ -44,38 +44,49 @@ void SplitText(Field field, View separators) {
   SetPaths(node, std::string(node->path));
 }
 
-// The value in a line of a configuration file, without its quotes and the comment after it.
-std::string BareValue(View text, const std::string& chart) {
-  const char quote = text.empty() ? ' ' : text[0];
-  if (chart == "redis") {
-    const bool quoted = text.size() > 1 && (quote == '"' || quote == '\'') && text.back() == quote;
-    return std::string(quoted ? text.substr(1, text.size() - 2) : text);
-  }
-  if (quote != '\'') return std::string(absl::StripAsciiWhitespace(text.substr(0, text.find('#'))));
+std::string BareRedisValue(View text) {
+  const bool quoted = text.size() > 1 && (text[0] == '"' || text[0] == '\'') && text.back() == text[0];
+  return std::string(quoted ? text.substr(1, text.size() - 2) : text);
+}
+
+// The position of the quote that ends the text's first one, or beyond the text.
+size_t ClosingQuote(View text) {
   size_t end = 1;
   while (end < text.size() && (text[end] != '\'' || text.substr(end, 2) == "''"))
     end += text[end] == '\'' || text[end] == '\\' ? 2 : 1;
-  // RabbitMQ's own reader gets the quotes, which protect a # in the value.
-  if (chart == "rabbitmq") return std::string(text.substr(0, end + 1));
-  return absl::StrReplaceAll(text.substr(1, end - 1), {{"''", "'"}, {"\\'", "'"}, {"\\\\", "\\"}});
+  return end;
+}
+
+std::string BarePostgresqlValue(View text) {
+  if (!absl::StartsWith(text, "'"))
+    return std::string(absl::StripAsciiWhitespace(text.substr(0, text.find('#'))));
+  return absl::StrReplaceAll(text.substr(1, ClosingQuote(text) - 1),
+                             {{"''", "'"}, {"\\'", "'"}, {"\\\\", "\\"}});
+}
+
+// RabbitMQ's own reader gets the quotes, which protect a # in the value.
+std::string BareRabbitmqValue(View text) {
+  return absl::StartsWith(text, "'") ? std::string(text.substr(0, ClosingQuote(text) + 1))
+                                     : BarePostgresqlValue(text);
 }
 
 // Makes a map of a list of lines. It may have a key twice.
 void SplitLines(Conversion* c, Node* list) {
+  const Dialect& dialect = *c->chart->dialect;
   for (Node& item : list->items) {
     if (!item.IsScalar()) c->Wrong(Field(&item), "a string");
     const std::string line(absl::StripAsciiWhitespace(item.text));
-    const size_t end = line.find_first_of(c->chart == "redis" ? " \t" : " \t=");
+    const size_t end = line.find_first_of(dialect.has_equals ? " \t=" : " \t");
     // A word alone is not shown: it may be the rest of a password.
     if (end == std::string::npos || !ConsistsOf(line.substr(0, end), "_-.$")) {
       if (!c->IsTemplate(Field(&item))) Refuse(Field(&item), "it is not a name and a value");
       continue;
     }
-    item.key = c->chart == "rabbitmq" ? line.substr(0, end) : absl::AsciiStrToLower(line.substr(0, end));
+    item.key = dialect.keeps_case ? line.substr(0, end) : absl::AsciiStrToLower(line.substr(0, end));
     item.path = absl::StrCat(list->path, ".", item.key);
     View rest = absl::StripAsciiWhitespace(View(line).substr(end));
-    if (c->chart != "redis" && absl::ConsumePrefix(&rest, "=")) rest = absl::StripAsciiWhitespace(rest);
-    item.text = BareValue(rest, c->chart);
+    if (dialect.has_equals && absl::ConsumePrefix(&rest, "=")) rest = absl::StripAsciiWhitespace(rest);
+    item.text = dialect.bare_value(rest);
     item.kind = Node::Kind::kString;
   }
   list->kind = Node::Kind::kMap;
@@ -97,13 +108,13 @@ std::string WhyNotRabbitmq(const std::string& name, const std::string& value) {
   return problem.what.empty() ? "" : "it " + problem.what;
 }
 
-std::string WhyNotParameter(const std::string& chart, const std::string& name, const std::string& value) {
-  if (chart == "rabbitmq") return WhyNotRabbitmq(name, value);
-  if (chart == "redis") {
-    if (!ConsistsOf(name, "_-") || name[0] < 'a') return "the chart takes no parameter of such a name";
-    const auto problem = engine::redis::CheckParameter(name, value);
-    return problem.what.empty() ? "" : "it " + problem.what;
-  }
+std::string WhyNotRedis(const std::string& name, const std::string& value) {
+  if (!ConsistsOf(name, "_-") || name[0] < 'a') return "the chart takes no parameter of such a name";
+  const auto problem = engine::redis::CheckParameter(name, value);
+  return problem.what.empty() ? "" : "it " + problem.what;
+}
+
+std::string WhyNotPostgresql(const std::string& name, const std::string& value) {
   if (!ConsistsOf(name, "_.") || name[0] == '.') return "it is not a valid parameter name";
   if (IsOneOf(name, "bg_mon.* extwlist.*")) return "only Spilo's image has its library";
   const auto problem = engine::postgres::CheckParameter(name, value);
@@ -111,36 +122,45 @@ std::string WhyNotParameter(const std::string& chart, const std::string& name, c
   return absl::StrCat("it ", problem.what, problem.remedy == "remove it" ? "" : "; " + problem.remedy);
 }
 
-// Returns true if the setting is about RabbitMQ's default user, and has found its place.
-bool TakeDefaultUser(Conversion* c, Field entry) {
-  if (entry.key() == "default_pass") {
-    Change(entry, "a new password is generated; to keep this one, see rabbitmq.defaultUser.existingSecret");
-    return true;
-  }
-  return entry.key() == "default_user" && TakeBrokerUser(c, entry);
-}
+std::string ParametersOf(const Conversion& c) { return absl::StrCat(c.chart->name, ".parameters"); }
 
-void TakeParameter(Conversion* c, Field entry) {
-  const std::string name = entry.key(), target = c->chart + ".parameters";
+// `before`: what the value adds to. With a `note` it counts as changed.
+void TakeParameter(Conversion* c, Field entry, std::string (*why_not)(const std::string&, const std::string&),
+                   View before = "", View note = "") {
+  const std::string name = entry.key(), target = ParametersOf(*c);
   std::string value = entry.text();
-  if (entry.node()->verdict != Verdict::kOpen || entry.node()->kind == Node::Kind::kNull) return;
-  if (c->IsTemplate(entry) || (c->chart == "rabbitmq" && TakeDefaultUser(c, entry))) return;
   if (!entry.node()->IsScalar()) return c->Wrong(entry, "a single value");
   // Helm reads 100.0 as 100, too.
   if (entry.node()->kind == Node::Kind::kPlain && absl::EndsWith(value, ".0") && Amount(value) >= 0)
     value.resize(value.size() - 2);
-  if (name == "shared_preload_libraries") return TakeLibraries(c, entry);
-  if (const std::string why = WhyNotParameter(c->chart, name, value); !why.empty()) return Reject(entry, why);
-  // In redis.conf these two add up, and `save ""` forgets those before. Spotahome's lines are CONFIG SET.
-  const std::string before = c->Value(target).Key(name).text();
-  const bool adds = name == "client-output-buffer-limit" || (name == "save" && c->has_templates);
-  if (c->chart == "redis" && adds && !before.empty() && !value.empty())
-    value = absl::StrCat(before, " ", value);
+  if (const std::string why = why_not(name, value); !why.empty()) return Reject(entry, why);
+  if (!before.empty() && !value.empty()) value = absl::StrCat(before, " ", value);
   c->values.At(target).Put(name, Node::String(value));
-  if (c->chart == "rabbitmq" && IsOneOf(name, "auth_mechanisms.* auth_backends.*"))
-    Change(entry,
-           target + "; keep PLAIN and internal among them, because the agent's probe logs in that way");
+  if (!note.empty()) Change(entry, absl::StrCat(target, "; ", note));
   Accept(entry, entry.IsDefault() ? absl::StrCat(target, ".", name, " = \"", value, "\"") : target);
+}
+
+void TakePostgresqlParameter(Conversion* c, Field entry) {
+  if (entry.key() == "shared_preload_libraries" && entry.node()->IsScalar()) return TakeLibraries(c, entry);
+  TakeParameter(c, entry, WhyNotPostgresql);
+}
+
+void TakeRedisParameter(Conversion* c, Field entry) {
+  // In redis.conf these two add up, and `save ""` forgets those before. Spotahome's lines are CONFIG SET.
+  const bool adds =
+      entry.key() == "client-output-buffer-limit" || (entry.key() == "save" && c->has_templates);
+  TakeParameter(c, entry, WhyNotRedis, adds ? c->Value(ParametersOf(*c)).Key(entry.key()).text() : "");
+}
+
+void TakeRabbitmqParameter(Conversion* c, Field entry) {
+  if (entry.key() == "default_pass")
+    return Change(entry,
+                  "a new password is generated; to keep this one, see rabbitmq.defaultUser.existingSecret");
+  if (entry.key() == "default_user" && TakeBrokerUser(c, entry)) return;
+  const bool logs_in = IsOneOf(entry.key(), "auth_mechanisms.* auth_backends.*");
+  TakeParameter(
+      c, entry, WhyNotRabbitmq, "",
+      logs_in ? "keep PLAIN and internal among them, because the agent's probe logs in that way" : "");
 }
 
 void TakeHbaLine(Conversion* c, Field line) {
@@ -178,6 +198,13 @@ void TakeHbaLine(Conversion* c, Field line) {
 
 }  // namespace
 
+constexpr Dialect kPostgresqlDialect = {
+    .rules = kPostgresRules, .bare_value = BarePostgresqlValue, .take = TakePostgresqlParameter};
+constexpr Dialect kRedisDialect = {
+    .rules = kRedisRules, .has_equals = false, .bare_value = BareRedisValue, .take = TakeRedisParameter};
+constexpr Dialect kRabbitmqDialect = {
+    .keeps_case = true, .bare_value = BareRabbitmqValue, .take = TakeRabbitmqParameter};
+
 bool TakeBrokerUser(Conversion* c, Field name) {
   const std::string text = name.text();
   if (!IsOpen(name) || c->IsTemplate(name)) return false;
@@ -195,12 +222,17 @@ void TakeParameters(Conversion* c, Field parameters) {
   if (c->has_templates && absl::StrContains(parameters.text(), "{{-") && c->IsTemplate(parameters)) return;
   SplitText(parameters, "\n");
   if (parameters.IsList()) SplitLines(c, parameters.node());
-  if (c->chart != "rabbitmq") c->Apply(parameters, c->chart == "redis" ? kRedisRules : kPostgresRules);
-  for (const Field entry : parameters.Entries()) TakeParameter(c, entry);
+  c->Apply(parameters, c->chart->dialect->rules);
+  for (const Field entry : parameters.Entries()) {
+    if (entry.node()->verdict != Verdict::kOpen || entry.node()->kind == Node::Kind::kNull ||
+        c->IsTemplate(entry))
+      continue;
+    c->chart->dialect->take(c, entry);
+  }
 }
 
 void DefaultParameter(Conversion* c, View name, View value) {
-  const std::string target = c->chart + ".parameters";
+  const std::string target = ParametersOf(*c);
   if (c->Value(target).Key(name).node() != nullptr) return;
   c->values.At(target).Put(name, Node::String(value));
   c->Remark(Verdict::kDefault, name, absl::StrCat(target, ".", name, " = \"", value, "\""));

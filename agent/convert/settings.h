@@ -6,6 +6,16 @@
 
 namespace mainstay::convert {
 
+// How a server's configuration file is written, and which of its parameters the chart takes.
+struct Dialect {
+  View rules;               // for Conversion::Apply, before the parameters are taken one by one
+  bool has_equals = true;   // between name and value, besides blanks
+  bool keeps_case = false;  // of names
+  std::string (*bare_value)(View text) = nullptr;  // without its quotes and the comment after it
+  void (*take)(Conversion* c, Field entry) = nullptr;
+};
+extern const Dialect kPostgresqlDialect, kRedisDialect, kRabbitmqDialect;
+
 // Parameters as a map, as a list of lines, or as the text of the server's configuration file. Later ones
 // replace earlier ones.
 void TakeParameters(Conversion* c, Field parameters);

@@ -1,0 +1,70 @@
+#include "agent/convert/chart.h"
+
+#include "agent/convert/postgres.h"
+#include "agent/convert/settings.h"
+#include "agent/convert/sources.h"
+#include "agent/convert/standby.h"
+
+namespace mainstay::convert {
+namespace {
+
+void FinishPostgresql(Conversion* c) {
+  UseGivenStorage(c);
+  ReviewScripts(c);
+  KeepPasswordsOfSource(c);
+}
+
+}  // namespace
+
+constexpr Chart kPostgresqlChart = {
+    .name = "postgresql",
+    .env = "postgresql.env",
+    .dialect = &kPostgresqlDialect,
+    .oldest_version = "13",
+    .version_parts = 2,
+    .needs_volume = true,
+    .takes_backup_url = true,
+    .sources_have_scripts = true,
+    .bitnami_keys =
+        "primary readReplicas postgresqlUsername postgresqlPassword postgresqlDatabase postgresqlDataDir "
+        "postgresqlSharedPreloadLibraries auth.database auth.postgresPassword auth.enablePostgresUser "
+        "auth.secretKeys auth.replicationPassword global.postgresql shmVolume",
+    .bitnami_presets_since = 15,
+    .from_bitnami = FromBitnamiPostgresql,
+    .finish = FinishPostgresql};
+
+constexpr Chart kRedisChart = {
+    .name = "redis",
+    .env = "redis.env",
+    .dialect = &kRedisDialect,
+    .oldest_version = "6.2",
+    .fork = "valkey",
+    .has_sentinel = true,
+    .bitnami_keys =
+        "master replica slave sentinel commonConfiguration usePassword cluster.slaveCount auth.enabled "
+        "auth.sentinel auth.acl global.redis",
+    .bitnami_presets_since = 19,
+    .from_bitnami = FromBitnamiRedis};
+
+constexpr Chart kRabbitmqChart = {
+    .name = "rabbitmq",
+    .env = "rabbitmq.extraEnv",
+    .dialect = &kRabbitmqDialect,
+    .oldest_version = "3.10",
+    .tag_suffix = "-management",
+    .needs_memory_limit = true,
+    .bitnami_keys =
+        "clustering auth.erlangCookie auth.existingErlangSecret auth.existingPasswordSecret "
+        "auth.securePassword extraPlugins communityPlugins loadDefinition memoryHighWatermark "
+        "extraConfiguration advancedConfiguration",
+    .bitnami_presets_since = 13,
+    .from_bitnami = FromBitnamiRabbitmq};
+
+const Chart* ChartNamed(View name) {
+  for (const Chart* chart : kCharts) {
+    if (chart->name == name) return chart;
+  }
+  return nullptr;
+}
+
+}  // namespace mainstay::convert
