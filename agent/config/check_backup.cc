@@ -12,8 +12,7 @@ namespace mainstay::agent {
 
 namespace {
 
-// RabbitMQ has no archive, but keeps its definitions in the storage that these sections name.
-bool UsesStorage(const engine::Description& engine) { return engine.has_backups || !engine.has_primary; }
+bool UsesStorage(const engine::Description& engine) { return engine.has_backups || engine.has_definitions; }
 
 // The presets are those of config.proto.
 void CheckEngineOfBackups(const v1::AgentConfig& m, const AddProblem& add) {

@@ -22,16 +22,17 @@ struct Description {
   absl::string_view log = "replication log";  // what a position is measured in
   absl::string_view backup_hint;              // what to use in place of `mainstay backup`, if anything
 
-  bool has_server = true;       // a shim runs it
-  bool has_primary = true;      // false: every member accepts writes, and the leader only does maintenance
-  bool has_timelines = false;   // positions are LSNs on a timeline, not plain offsets
-  bool has_backups = false;     // the sections backup and restore apply
-  bool has_stream = false;      // they are snapshots and the replication stream, not files and WAL
-  bool has_dumps = false;       // `mainstay dump`
-  bool has_source = false;      // the section source, `mainstay promote` and `mainstay demote` apply
-  bool has_upgrade = false;     // the section upgrade and `mainstay upgrade` apply
-  bool has_wal_volume = false;  // its own metrics report the data's volume and that one
-  bool volatile_data = false;   // a server that restarts may come back with older data, or none
+  bool has_server = true;        // a shim runs it
+  bool has_primary = true;       // false: every member accepts writes, and the leader only does maintenance
+  bool has_timelines = false;    // positions are LSNs on a timeline, not plain offsets
+  bool has_backups = false;      // the sections backup and restore apply
+  bool has_stream = false;       // they are snapshots and the replication stream, not files and WAL
+  bool has_definitions = false;  // without backups of data, it keeps its definitions at backup.url
+  bool has_dumps = false;        // `mainstay dump`
+  bool has_source = false;       // the section source, `mainstay promote` and `mainstay demote` apply
+  bool has_upgrade = false;      // the section upgrade and `mainstay upgrade` apply
+  bool has_wal_volume = false;   // its own metrics report the data's volume and that one
+  bool volatile_data = false;    // a server that restarts may come back with older data, or none
 };
 
 inline constexpr Description kPostgresql = {.name = "postgresql",
@@ -61,7 +62,8 @@ inline constexpr Description kRabbitmq = {
     .section = "rabbitmq",
     .leader = "leader",
     .backup_hint = "`mainstay broker backup` keeps RabbitMQ's definitions",
-    .has_primary = false};
+    .has_primary = false,
+    .has_definitions = true};
 inline constexpr Description kFake = {.name = "fake", .section = "postgresql", .has_server = false};  // tests
 inline constexpr Description kUnknown = {};
 

@@ -1,8 +1,10 @@
 // The three lists of engines agree: the schema's, the descriptions and the sections.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <iterator>
 
+#include "agent/config/config.h"
 #include "agent/config/section.h"
 #include "lib/engine/description.h"
 #include "mainstay/v1/config.pb.h"
@@ -29,6 +31,17 @@ TEST(Engines, AnUnknownOneHasAPrimaryAndNothingElse) {
   EXPECT_TRUE(unknown.has_primary);
   EXPECT_EQ(unknown.leader, "primary");
   EXPECT_FALSE(unknown.has_backups || unknown.has_timelines || unknown.volatile_data);
+}
+
+TEST(Engines, OneThatStoresNothingRefusesAStorage) {
+  const auto problems = [](const std::string& more) {
+    return LoadConfigText("cluster: demo\nname: a\nengine: fake\nelection: {path: /run/demo}\n" + more,
+                          "m.yaml", {}, nullptr)
+        .Problems();
+  };
+  EXPECT_EQ(problems(""), "");
+  for (const char* storage : {"backup: {url: 'file:///b'}", "restore: {cluster: old, url: 'file:///b'}"})
+    EXPECT_THAT(problems(storage), ::testing::HasSubstr("needs an engine with backups"));
 }
 
 }  // namespace
