@@ -446,11 +446,12 @@ class Cluster:
             return p if p is not None and (other_than is None or p is not other_than) else None
         return self.wait("a primary" + (f" other than {other_than.name}" if other_than else ""), found, timeout)
 
-    def standbys_streaming(self, primary):
-        """Names of the members whose databases stream from the primary, as the primary's agent reports."""
+    def standbys_streaming(self, primary, joined=False):
+        """Names of the members whose databases stream from the primary. `joined`: under its epoch, as its agent counts them. A standby
+        reconnects by itself to a primary that opens again, and does so once more when its agent has learnt of the new epoch."""
+        epoch = " AND split_part(application_name, '_', 4) = current_setting('mainstay.epoch')" if joined else ""
         try:
-            rows = primary.superuser("SELECT application_name FROM pg_stat_replication WHERE state = 'streaming' "
-                                     "AND application_name <> 'pg_basebackup'").split()
+            rows = primary.superuser("SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'" + epoch).split()
         except (Failure, subprocess.TimeoutExpired):
             return set()
         return {m.name for m in self.members for r in rows if m is not primary and names_member(r, m.name)}
@@ -462,7 +463,7 @@ class Cluster:
 
         def ready():
             p = self.primary()
-            if p is None or not (want - {p.name}) <= self.standbys_streaming(p):
+            if p is None or not (want - {p.name}) <= self.standbys_streaming(p, joined=True):
                 return None
             if sync and len(want) > 1:
                 s = p.status()
