@@ -44,17 +44,14 @@ class Case(ClusterCase):
         self.assertEqual(self.losses(), [])
         self.c.wait("status --check=all to pass", lambda: self.old.ctl("status", "--check=all", check=False).returncode == 0, BOUND)
 
-    def all_at_once(self):
+
+class Guarded(Case):
+    def test_all_at_once(self):
         self.stop(self.c.members)
         for m in self.standbys:
             m.start()
         self.start_the_old_primary()
         self.assert_no_alarm()
-
-
-class Guarded(Case):
-    def test_all_at_once(self):
-        self.all_at_once()
 
 
 class Strict(Case):
@@ -83,7 +80,14 @@ class Async(Case):
     OPTIONS = {**Case.OPTIONS, "durability": "async"}
 
     def test_all_at_once(self):
-        self.all_at_once()
+        """The old primary starts first, as docs/TROUBLESHOOTING.md advises: a standby takes over without waiting for it."""
+        self.stop(self.c.members)
+        self.old.start()
+        self.c.wait("its agent answers", self.old.status, BOUND)
+        for m in self.standbys:
+            m.start()
+        self.c.wait_ready(BOUND, self.c.members)
+        self.assert_no_alarm()
 
     def test_a_loss_shows_even_if_the_old_primary_never_returns(self):
         self.stop(self.standbys)
