@@ -7,7 +7,6 @@ import re
 import signal
 import subprocess
 import time
-import unittest
 
 import procs
 import shown
@@ -16,11 +15,13 @@ from harness import Cluster
 from rabbit_agents import RabbitAgents
 from rabbit_beside import AGENT
 from redis_harness import RedisCluster
+from source_sites import SourceCase
+from upgrade_cluster import UpgradeCase
 
 SECTIONS = {heading: shown.sessions(text) for heading, text in re.findall(r"^#+ (.*)\n((?:(?!#).*\n)*)", shown.page("docs/STATUS.md"), re.M)}
 
 
-class StatusPage(unittest.TestCase):
+class StatusPage(SourceCase, UpgradeCase):
     def shows(self, heading, addresses):
         """The commands are repeated while the cluster settles."""
         self.assertTrue(SECTIONS[heading], f"'{heading}' shows no command")
@@ -64,6 +65,17 @@ class StatusPage(unittest.TestCase):
         self.shows("There is no primary", addresses)
         procs.send([pid for m in c.members for pid in m.all_pids()], signal.SIGKILL)
         self.shows("No agent answers", addresses)
+
+    def test_source(self):
+        site, _ = self.beside_plain(3)
+        site.start().wait_following()
+        self.shows("The cluster follows a source", [m.peer for m in site.members])
+
+    def test_upgrade(self):
+        c = self.cluster(overrides={"upgrade/hold": "0s"}).begin()
+        c.upgrade()
+        c.wait_major("18")
+        self.shows("A major upgrade", [m.peer for m in c.members])
 
     def test_redis(self):
         c, addresses = self.started(RedisCluster(3))
