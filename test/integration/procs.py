@@ -101,6 +101,13 @@ def peak_kib(pid):
     return int((status(pid, "VmHWM") or "0").split()[0])
 
 
+def reset_peak_kib(pid):
+    """The peak begins anew at what is resident now. Returns that."""
+    with open(f"/proc/{pid}/clear_refs", "w", encoding="ascii") as f:
+        f.write("5")
+    return peak_kib(pid)
+
+
 def pss_kib(pid, what="Pss"):
     """Or another line of smaps_rollup."""
     try:

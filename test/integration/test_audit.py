@@ -283,6 +283,7 @@ class DatabaseLog(Case):
             self.assertLess(max(map(len, joined)), outputs.LIMIT)  # never split in the first place
 
     def long_line(self, p):
+        before = procs.reset_peak_kib(p.agent.pid)
         # 10 MB in one statement, while another session logs, too.
         p.superuser("DO $$ BEGIN RAISE LOG 'begin%end', repeat('y', 10485760); END $$")
         big = self.logged(p, "beginyyy")
@@ -290,7 +291,9 @@ class DatabaseLog(Case):
         self.assertGreater(big["bytes"], 10 << 20)
         p.superuser("DO $$ BEGIN RAISE LOG 'after the long line'; END $$")
         self.logged(p, "after the long line")
-        self.assertLess(procs.rss_kib(p.agent.pid), 28 * 1024)
+        self.assertLess(procs.peak_kib(p.agent.pid) - before, 2 * 1024, "the agent held the line")
+        if not procs.unoptimised():  # whose code alone is larger
+            self.assertLess(procs.rss_kib(p.agent.pid), 28 * 1024)
 
     def storm(self, c, p):
         """Tens of thousands of lines a second for some seconds: writers go on, no failover, what is missing is told."""
