@@ -46,6 +46,8 @@ def kind(name: str, jobs: int = CORES) -> tuple[tuple[str, ...], ...]:
 
 API_PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kubectl", "helm")
 AGENT = ("mainstay", "mainstay-shim")
+BROWSER = ((DEV, "setup", "--browser"),)
+IN_A_BROWSER = {"integration_page", "integration_dashboards_perses"}
 PARTS = {part.name: part for part in (
     Part("format", "clang-format, and the linters of new scripts", 600, ((DEV, "lint", "--format", "--scripts"),), needs=()),
     Part("build", "everything, unoptimised", 2400, (build("quick"),), needs=()),
@@ -82,7 +84,7 @@ PARTS = {part.name: part for part in (
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18")), needs=()),
     Part("deb", "the Debian package: lintian, and its units on fresh machines", 3600, (ctest("release", "-L", labels("deb"), jobs=1),),
          ((DEV, "setup", "--deb"), build("release", *AGENT), (DEV, "kube", "build", "--fetch", *API_PROGRAMS)), needs=()),
-    Part("long", "all the other suites on real servers", 4 * 3600, kind("long")),
+    Part("long", "all the other suites on real servers", 4 * 3600, kind("long"), BROWSER),
 )}
 STANDARD = ("format", "build", "unit", "tidy", "servers", "helm")
 CI = (*STANDARD, "lint", "release")
@@ -114,7 +116,8 @@ def choose(words: list[str]) -> list[Part]:
             raise Unknown(f"no part '{word}'; there are {', '.join(PARTS)}")
     if tests:
         about = ", ".join(name.removeprefix("integration_") for name in tests)
-        chosen["suites"] = Part("suites", about, 1800 * len(tests), (ctest("quick", "-R", labels(*tests)),), suites=tuple(tests))
+        prepare = BROWSER if IN_A_BROWSER & set(tests) else ()
+        chosen["suites"] = Part("suites", about, 1800 * len(tests), (ctest("quick", "-R", labels(*tests)),), prepare, suites=tuple(tests))
     out: list[Part] = []
     for part in chosen.values():
         out += [p for p in (*(PARTS[name] for name in part.needs), part) if p not in out]

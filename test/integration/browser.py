@@ -14,7 +14,7 @@ def missing():
         import selenium  # noqa: F401
     except ImportError:
         lacks.append("python3-selenium")
-    return f"no browser here: apt-get install {' '.join(lacks)}" if lacks else ""
+    return f"no browser here: `./dev setup --browser` installs {' '.join(lacks)}" if lacks else ""
 
 
 class Browser:
