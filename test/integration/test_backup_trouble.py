@@ -29,18 +29,12 @@ class Trouble(ClusterCase):
         say(f"mainstay {' '.join(args)}: exit {out.returncode}: {out.stdout.strip()} {out.stderr.strip()}")
         return out
 
-    def now(self):
-        return self.m.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS') || 'Z'")
-
     def backed_up(self):
         """A table of 1000 rows, a backup with it, and a time after that."""
         self.m.sql("DROP TABLE IF EXISTS orders")
         self.m.sql("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
         self.assertEqual(self.run_here("backup", "--full").returncode, 0)
-        time.sleep(2)
-        when = self.now()
-        time.sleep(2)
-        return when
+        return self.c.restorable_now()
 
     def more(self, times):
         for _ in range(times):
@@ -152,9 +146,7 @@ class Prepared(Trouble):
         for statement in ("BEGIN; INSERT INTO orders VALUES (-1); PREPARE TRANSACTION 'ended'", "COMMIT PREPARED 'ended'",
                           "BEGIN; INSERT INTO orders VALUES (-2); PREPARE TRANSACTION 'open'"):
             self.m.superuser(statement, "app")
-        time.sleep(2)
-        when = self.now()
-        time.sleep(2)
+        when = self.c.restorable_now()
         self.m.superuser("ROLLBACK PREPARED 'open'", "app")
         self.m.sql("DELETE FROM orders")
         self.more(1)
@@ -281,6 +273,7 @@ class Small(Trouble):
             self.m.superuser("SELECT pg_logical_emit_message(true, 'a', 'b')")
             self.m.superuser("SELECT pg_switch_wal()")
         self.c.await_archived()
+        self.c.await_restorable(when)  # whole segments carry no time
         volume, owner = self.c.folder("small"), os.stat(self.m.home)
         data = int(subprocess.run(["du", "-sm", "--exclude=pg_wal", self.m.data_dir], capture_output=True, text=True, timeout=20, check=True).stdout.split()[0])
         disks.run("mount", "-t", "tmpfs", "-o", f"size={data + 120}m,mode=700,uid={owner.st_uid},gid={owner.st_gid}", "tmpfs", volume)
