@@ -179,6 +179,18 @@ class Session(Case):
         wait_until(lambda: self.beat(s)[2] > 20, what="the storm")
         self.fence(s, l)
 
+    def test_the_id_in_postmaster_pid_is_excused_unless_its_process_runs_in_the_data(self):
+        self.tool_script("pg_controldata", "echo \"excused:$PG_GRANDPARENT_PID\"\n")
+        s = self.shim()
+        for cwd in (s.data, "/"):
+            self.procs.append(holder := subprocess.Popen(["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "sh", "-c", "echo; exec sleep 60"],
+                                                         cwd=cwd, stdout=subprocess.PIPE))
+            with holder.stdout:
+                holder.stdout.readline()  # it has the database's user now
+            with open(os.path.join(s.data, "postmaster.pid"), "w", encoding="ascii") as f:
+                f.write(f"{holder.pid}\n{s.data}\n")
+            self.assertEqual(s.link().tool(CONTROLDATA, [s.data])[2], f"excused:{'' if cwd == s.data else holder.pid}\n")
+
     def test_a_descendant_may_not_connect(self):
         self.tool_script("initdb", "/usr/bin/python3 -c 'import sys; sys.path.insert(0, \"%s\"); from shimlib import *; Link(\"%s\")' 2>&1\n"
                          % (os.path.dirname(os.path.abspath(__file__)), "SOCKET"))
