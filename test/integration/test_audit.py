@@ -76,10 +76,8 @@ class Events(Case):
         p.ctl("pause")
         c.wait("all know of it", lambda: all((x or {}).get("paused") for x in c.statuses().values()), BOUND)
         p.kill_all()
-        end = time.monotonic() + BOUND
-        while (out := s.ctl("failover", s.name, "--accept-loss", check=False)).returncode:
-            self.assertLess(time.monotonic(), end, out.stderr)
-            time.sleep(1)
+        # Only the standby with the newer data may.
+        c.wait("a failover", lambda: any(m.ctl("failover", m.name, "--accept-loss", check=False).returncode == 0 for m in c.members if m is not p), BOUND, 1)
         p.start()
         s.ctl("resume")
         c.wait_ready(BOUND)
