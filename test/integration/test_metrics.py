@@ -12,6 +12,7 @@ import unittest
 
 import psycopg2
 
+import procs
 import scrape
 from base import main
 from harness import Cluster
@@ -393,10 +394,11 @@ class Metrics(unittest.TestCase):
     def test_memory_after_many_scrapes(self):
         for _ in range(100):
             get(self.url, encoding="gzip")
-        with open(f"/proc/{self.m.agent.pid}/status", encoding="utf-8") as f:
-            rss = int(re.search(r"VmRSS:\s+(\d+)", f.read())[1]) / 1024
-        print(f"RSS after 100 scrapes: {rss:.1f} MiB")
-        self.assertLess(rss, 24)
+        rss, written = (kib(self.m.agent.pid) / 1024 for kib in (procs.rss_kib, procs.anonymous_kib))
+        print(f"after 100 scrapes: {rss:.1f} MiB resident, {written:.1f} MiB of it written")
+        self.assertLess(written, 8)
+        if not procs.unoptimised():  # whose code alone takes most of that
+            self.assertLess(rss, 24)
 
 
 class Replicated(unittest.TestCase):
