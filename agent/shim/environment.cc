@@ -1,5 +1,6 @@
 #include "agent/shim/environment.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 
@@ -151,6 +152,21 @@ void MakeRabbitEnvironment(char** environ_in, Options* o) {
   AddEnv(no_file, o);
 }
 
+// A server runs in its data. The kernel hides the directory of another user's process, and of one that forbids
+// core dumps, as the agent does; then only its name can tell.
+bool MayBeServerOf(const char* data_dir, const char* pid) {
+  struct stat cwd {};
+  struct stat data {};
+  if (stat(data_dir, &data) != 0) return true;
+  char path[48], name[80];
+  Text(path, sizeof path).Add("/proc/").Add(pid).Add("/cwd");
+  if (stat(path, &cwd) == 0) return cwd.st_dev == data.st_dev && cwd.st_ino == data.st_ino;
+  if (errno == ENOENT) return false;
+  Text(path, sizeof path).Add("/proc/").Add(pid).Add("/comm");
+  return ReadSmallFile(path, name, sizeof name) <= 0 || strcmp(name, "postgres\n") == 0 ||
+         strcmp(name, "postmaster\n") == 0;
+}
+
 }  // namespace
 
 void MakeEnvironment(char** environ_in, Options* o) {
@@ -168,11 +184,7 @@ const char* ExcuseReusedPid(const Options& o, shim::wire::Mode mode) {
       ReadSmallFile(path, text, sizeof text) <= 0)
     return nullptr;
   Decimal(labs(strtol(text, nullptr, 10)), number);  // negative: a single-user backend
-  Text(path, sizeof path).Add("/proc/").Add(number).Add("/cwd");
-  struct stat cwd {};
-  struct stat data {};
-  if (stat(o.paths.data_dir, &data) != 0) return nullptr;
-  if (stat(path, &cwd) == 0 && cwd.st_dev == data.st_dev && cwd.st_ino == data.st_ino) return nullptr;
+  if (MayBeServerOf(o.paths.data_dir, number)) return nullptr;
   static char variable[48];
   Text(variable, sizeof variable).Add("PG_GRANDPARENT_PID=").Add(number);
   return variable;

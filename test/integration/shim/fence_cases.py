@@ -61,6 +61,7 @@ class Deadline(Case):
 
     def flood(self, s, n=6):
         code = ("import sys,struct; sys.path.insert(0, sys.argv[1]); from shimlib import *\n"
+                "print(flush=True)\n"
                 "while True:\n"
                 "  try:\n"
                 "    l=Link(sys.argv[2]); l.sock.setblocking(False); t=now()\n"
@@ -68,9 +69,12 @@ class Deadline(Case):
                 "      try: l.send(STATE); l.send(ARM, struct.pack('<qqqq',1,1,t,2)); l.sock.recv(9000)\n"
                 "      except BlockingIOError: pass\n"
                 "  except (OSError, Closed): pass")
-        for _ in range(n):
-            self.procs.append(subprocess.Popen(["/usr/bin/python3", "-c", code, os.path.dirname(os.path.abspath(__file__)), s.socket]))
-        time.sleep(0.5)
+        flooders = [subprocess.Popen(["/usr/bin/python3", "-c", code, os.path.dirname(os.path.abspath(__file__)), s.socket], stdout=subprocess.PIPE)
+                    for _ in range(n)]
+        self.procs += flooders
+        for flooder in flooders:
+            with flooder.stdout:
+                self.assertTrue(flooder.stdout.readline(), "it ended before it began to flood")
 
     def test_flooded_socket(self):
         s = self.shim("storm")
@@ -151,11 +155,8 @@ class Deadline(Case):
             wait_until(lambda: self.beat(s)[2] > 20, what="the storm")
             os.kill(s.inner() if inner else s.process.pid, signal.SIGKILL)
             s.process.wait(5)
-            time.sleep(0.2)
-            at = now()
-            time.sleep(0.3)
-            self.assertLess(self.beat(s)[0], at, "the database outlived its shim")
-            self.assertGreater(self.beat(s)[0], 0)
+            wait_until(lambda: self.beat(s)[0] < now() - SEC // 5, what="the database's end")
+            self.assert_dead(s, {"empty_at": self.beat(s)[0]})
 
 
 class Session(Case):
@@ -190,6 +191,16 @@ class Session(Case):
             with open(os.path.join(s.data, "postmaster.pid"), "w", encoding="ascii") as f:
                 f.write(f"{holder.pid}\n{s.data}\n")
             self.assertEqual(s.link().tool(CONTROLDATA, [s.data])[2], f"excused:{'' if cwd == s.data else holder.pid}\n")
+
+    def test_a_process_whose_directory_is_hidden_is_judged_by_its_name(self):
+        self.tool_script("pg_controldata", "echo \"excused:$PG_GRANDPARENT_PID\"\n")
+        s = self.shim(run_as="postgres")
+        for name, excused in (("postgres", False), ("postmaster", False), ("mainstay", True)):
+            os.symlink(shutil.which("sleep"), program := os.path.join(s.base, name))
+            self.procs.append(holder := subprocess.Popen([program, "60"], cwd=s.data))  # of root, so the shim may not look into it
+            with open(os.path.join(s.data, "postmaster.pid"), "w", encoding="ascii") as f:
+                f.write(f"{holder.pid}\n{s.data}\n")
+            self.assertEqual(s.link().tool(CONTROLDATA, [s.data])[2], f"excused:{holder.pid if excused else ''}\n", name)
 
     def test_a_descendant_may_not_connect(self):
         self.tool_script("initdb", "/usr/bin/python3 -c 'import sys; sys.path.insert(0, \"%s\"); from shimlib import *; Link(\"%s\")' 2>&1\n"
