@@ -30,10 +30,6 @@ class ArchivingMember(Member):
     def archive_argv(self, *args):
         return as_user(self.cluster.user) + [os.path.join(self.cluster.bin, "mainstay"), *args, "--config", self.config_file]
 
-    def agent_text(self):
-        with open(self.agent_log, encoding="utf-8", errors="replace") as f:
-            return f.read()
-
     def backup_ids(self):
         """Of all that is listed under its cluster's name."""
         return {b["backup"] for a in json.loads(self.archive("backup", "list", "-o", "json").stdout)["archives"] for b in a["backups"]}

@@ -129,11 +129,7 @@ class Case(unittest.TestCase):
 
 def audit_lines(members):
     """The complete audit lines of members whose agents write into log files."""
-    lines = []
-    for m in members:
-        with open(m.agent_log, encoding="utf-8", errors="replace") as f:
-            lines += [line for line in f if line.endswith("\n") and '"logger":"audit"' in line]
-    return [line.rstrip("\n") for line in lines]
+    return [line for m in members for line in m.agent_text().split("\n")[:-1] if '"logger":"audit"' in line]
 
 
 class Page:

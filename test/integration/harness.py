@@ -130,6 +130,10 @@ class Member:
         """Where a program's outputs go, when not into its log file: stdout=, stderr=."""
         return {}
 
+    def agent_text(self):
+        with open(self.agent_log, encoding="utf-8", errors="replace") as f:
+            return f.read()
+
     def tails(self, count):
         """The last lines of what the programs wrote, for a person: (title, lines)."""
         for log in (self.agent_log, self.shim_log, self.pg_log):

@@ -12,7 +12,6 @@ import os
 import re
 import select
 import threading
-import time
 
 import jsonschema
 
@@ -37,18 +36,20 @@ class Output:
     def _run(self):
         while not self.closed:
             self.reading.wait()
-            if not select.select([self.read_end], [], [], 0.1)[0] or not self.reading.is_set():
+            if not select.select([self.read_end], [], [], 0.1)[0]:
                 continue
-            data = os.read(self.read_end, 1 << 16)
-            if not data:
-                return
             with self.lock:
+                if not self.reading.is_set():
+                    continue
+                data = os.read(self.read_end, 1 << 16)
+                if not data:
+                    return
                 *whole, self.rest = (self.rest + data).split(b"\n")
                 self.lines += whole
 
     def pause(self):
-        self.reading.clear()
-        time.sleep(0.15)
+        with self.lock:
+            self.reading.clear()
 
     def resume(self):
         self.reading.set()

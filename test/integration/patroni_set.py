@@ -10,7 +10,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 import urllib.error
 import urllib.request
 
@@ -182,4 +181,3 @@ class PatroniSet:
 
     def close(self) -> None:
         self.scratch.close()
-        time.sleep(0.2)

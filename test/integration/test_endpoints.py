@@ -218,8 +218,7 @@ class Endpoints(ClusterCase):
         # No secret of ours in what an operator may read.
         for path in ("/status", "/metrics", "/patroni"):
             self.assertNotIn(PASSWORD, call(p, "GET", path)[1])
-        with open(p.agent_log, encoding="utf-8", errors="replace") as f:
-            log = f.read()
+        log = p.agent_text()
         self.assertNotIn(PASSWORD, log)
         self.assertNotIn(AUTH["Authorization"][6:], log)
         self.assertRegex(log, r'"action":"http.denied"[^\n]*"rpc":"POST /switchover"[^\n]*HTTP 401: no auth header received')
@@ -402,8 +401,7 @@ class EndpointsTls(unittest.TestCase):
         self.assertFalse(self.m.status().get("paused"))
         self.assertEqual(self.curl(*mine, *patch, "/config"), "200")
         self.assertTrue(self.m.status().get("paused"))
-        with open(self.m.agent_log, encoding="utf-8", errors="replace") as f:
-            self.assertRegex(f.read(), r'"name":"a"[^\n]*"authn":"mtls"[^\n]*"rpc":"PATCH /config"')
+        self.assertRegex(self.m.agent_text(), r'"name":"a"[^\n]*"authn":"mtls"[^\n]*"rpc":"PATCH /config"')
 
     @staticmethod
     def files(texts, folder):

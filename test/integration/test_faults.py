@@ -17,8 +17,7 @@ def leads_without_its_shim(case, load, primary):
     case.assertTrue(load.wait_acked(primary.name, now_ns(), 5, BOUND), c.describe())
     case.assertIs(c.announced_primary(), primary)
     case.assertEqual((primary.status()["epoch"], primary.postmaster_pid()), (epoch, pid))
-    with open(primary.agent_log, encoding="utf-8", errors="replace") as f:
-        case.assertIn("the shim does not answer", f.read())
+    case.assertIn("the shim does not answer", primary.agent_text())
 
 
 class Faults(ClusterCase):

@@ -247,8 +247,7 @@ class Metrics(unittest.TestCase):
         self.write_queries(COUNTS.replace("GAUGE", "GAUGES", 1))
         self.c.wait("the mistake is told", lambda: self.families()["pg_exporter_user_queries_load_error"].value() == 1, 40)
         self.assertNotIn("pg_parts_n", self.families())
-        with open(self.m.agent_log, encoding="utf-8") as log:
-            self.assertRegex(log.read(), r"queries.yaml:\d+: pg_parts.n has the usage 'GAUGES'")
+        self.assertRegex(self.m.agent_text(), r"queries.yaml:\d+: pg_parts.n has the usage 'GAUGES'")
         self.write_queries(COUNTS)
         self.c.wait("it is used again", lambda: "pg_parts_n" in self.families(), 40)
 

@@ -114,7 +114,7 @@ class Redis(RedisCase):
         before, gaps = self.c.full_resyncs(), []
         for _ in range(5):
             old = self.c.wait_ready(BOUND)
-            time.sleep(0.5)
+            self.assertTrue(load.wait_acked(now_ns(), 200, BOUND, old.name), self.c.describe())
             since = now_ns()
             old.ctl("switchover")
             new = self.c.wait_primary(BOUND, other_than=old)

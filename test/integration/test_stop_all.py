@@ -64,8 +64,7 @@ class Strict(Case):
         self.start_standbys()
         self.start_the_old_primary()
         self.assert_no_alarm()
-        with open(self.old.agent_log, encoding="utf-8") as log:
-            self.assertTrue(HARMLESS in log.read(), "no WAL was discarded, so the test shows nothing")
+        self.assertTrue(HARMLESS in self.old.agent_text(), "no WAL was discarded, so the test shows nothing")
 
     def test_one_row_is_a_loss(self):
         self.stop(self.standbys)

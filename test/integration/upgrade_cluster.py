@@ -58,8 +58,7 @@ class UpgradeMember(Member):
         return [path for path in glob.glob(self.data_dir + ".*") if os.path.isdir(path)]
 
     def logged(self, text):
-        with open(self.agent_log, errors="replace") as f:
-            return f.read().count(text)
+        return self.agent_text().count(text)
 
 
 class UpgradeCluster(Cluster):

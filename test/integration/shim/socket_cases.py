@@ -187,12 +187,13 @@ class Tools(Case):
 
     def test_cancel_deadline_and_owner(self):
         # Ignores SIGTERM and has a child of its own in the group.
-        self.tool_script("initdb", "trap '' TERM\nsleep 30 & echo $!\nwait; sleep 30\n")
         s = self.shim()
+        deaf = os.path.join(s.data, "deaf")
+        self.tool_script("initdb", f"trap '' TERM\nsleep 30 & touch {deaf}\nwait; sleep 30\n")
         l = s.link()
         tool = l.tool_begin(INITDB, ["-k"])
         self.refused("busy", s.link().tool_begin, CONTROLDATA, [s.data])
-        time.sleep(0.2)
+        wait_until(lambda: os.path.exists(deaf), what="the tool's start")
         self.refused("no_tool", l.call, CANCEL_TOOL, struct.pack("<II", tool + 1, 0))
         l.call(CANCEL_TOOL, struct.pack("<II", tool, 0))
         self.assertEqual(l.tool_end(4)[0], "cancelled")
