@@ -4,7 +4,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "lib/base/file.h"
+#include "lib/base/mounted_file.h"
 #include "lib/base/wall_clock.h"
 #include "lib/kube/client.h"
 
@@ -51,8 +51,9 @@ absl::StatusOr<std::string> KubePodApi::GetRole(const std::string& pod, MonoTime
 }
 
 std::optional<std::string> KubePodApi::MountedRole() {
-  const absl::StatusOr<std::string> text = ReadFile(options_.labels_file, kMaxLabelsBytes);
-  if (!text.ok()) return std::nullopt;
+  const absl::StatusOr<std::string> text = ReadMountedFile(options_.labels_file, kMaxLabelsBytes);
+  if (absl::IsNotFound(text.status())) return std::nullopt;
+  if (!text.ok()) return "";  // so that a primary asks the API server
   const std::string start = options_.role_label + "=\"";
   for (absl::string_view line : absl::StrSplit(*text, '\n'))
     if (absl::ConsumePrefix(&line, start)) return std::string(absl::StripSuffix(line, "\""));

@@ -49,10 +49,15 @@ TEST(MountedRole, IsReadFromTheKubeletsFile) {
   options.role_label = "role";
   options.labels_file = ::testing::TempDir() + "labels-" + std::to_string(getpid());
   agent::KubePodApi api(nullptr, options);
+  const std::string target = options.labels_file + "..data";  // the kubelet mounts links
+  ASSERT_EQ(symlink(target.c_str(), options.labels_file.c_str()), 0);
   std::ofstream(options.labels_file) << "my-role=\"cache\"\nrole=\"primary\"";
   EXPECT_EQ(api.MountedRole(), "primary");
   std::ofstream(options.labels_file) << "roles=\"primary\"";
   EXPECT_EQ(api.MountedRole(), "");
+  std::ofstream(options.labels_file) << "role=\"primary\"\n" << std::string(1 << 17, 'x');
+  EXPECT_EQ(api.MountedRole(), "") << "a primary must not rely on a file that it cannot read";
+  ASSERT_EQ(unlink(target.c_str()), 0);
   ASSERT_EQ(unlink(options.labels_file.c_str()), 0);
   EXPECT_EQ(api.MountedRole(), std::nullopt);
 }
