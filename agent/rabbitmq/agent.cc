@@ -26,7 +26,7 @@
 #include "agent/runtime/fence_keeper.h"
 #include "agent/runtime/kube.h"
 #include "lib/audit/rabbit_log.h"
-#include "lib/base/file.h"
+#include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/kube/config.h"
 #include "lib/rabbitmq/metrics/detail_pages.h"
@@ -279,7 +279,7 @@ void RabbitAgent::CheckResources() {
   // Only if the agent can read the broker's file.
   MeasureResources(
       config_.rabbitmq.data_dir,
-      [certificate] { return ReadFile(certificate, kMaxCertificate).value_or(""); }, nullptr, nullptr);
+      [certificate] { return ReadMountedFile(certificate, kMaxCertificate).value_or(""); }, nullptr, nullptr);
 }
 
 // ---- admin requests ----

@@ -138,6 +138,13 @@ def by_name(items, name):
     return next(item for item in items if item["name"] == name)
 
 
+def agent_secret_files(spec, secret):
+    """The paths at which the agent's container sees files of this Secret."""
+    volumes = {v["name"]: v["secret"] for v in spec["volumes"] if v.get("secret", {}).get("secretName") == secret}
+    return [f"{mount['mountPath']}/{item['path']}" for mount in by_name(spec["initContainers"], "mainstay")["volumeMounts"]
+            if mount["name"] in volumes for item in volumes[mount["name"]]["items"]]
+
+
 class Case(unittest.TestCase):
     """Every test runs with every Helm (self.each())."""
 

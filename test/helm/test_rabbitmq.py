@@ -9,7 +9,7 @@ import subprocess
 import unittest
 
 from everyvalues import EveryValues, config_of
-from helmcase import RABBITMQ, REDIS, ROOT, Case, by_name, containers, find, sets, yaml
+from helmcase import RABBITMQ, REDIS, ROOT, Case, agent_secret_files, by_name, containers, find, sets, yaml
 
 HOST = "rb-0.rb-members.db.svc"
 
@@ -179,6 +179,7 @@ class Rabbitmq(RabbitmqCase):
         objects = self.objects(*sets(values))
         parameters = config_of(objects)["rabbitmq"]["parameters"]
         self.assertEqual((parameters["listeners.ssl.default"], parameters["ssl_options.certfile"]), ("5671", "/etc/rabbitmq-tls/server/tls.crt"))
+        self.assertEqual(agent_secret_files(find(objects, "StatefulSet")["spec"]["template"]["spec"], "cert"), [parameters["ssl_options.certfile"]])
         self.assertNotIn("ssl_options.verify", parameters)
         self.assertEqual(self.ports(objects, "rb"), {"tcp-amqp": 5672, "tcp-amqps": 5671, "http-management": 15672, "https-mgmt": 15671})
         objects = self.objects(*sets({**values, "rabbitmq.tls.caSecretName": "ca", "rabbitmq.tls.disableNonTLSListeners": True}))

@@ -13,7 +13,7 @@ import unittest
 
 from helmcase import *  # noqa: F403
 from everyvalues import EveryValues, config_of
-from helmcase import CHART, REDIS, ROOT, by_name, containers, find, sets, yaml
+from helmcase import CHART, REDIS, ROOT, agent_secret_files, by_name, containers, find, sets, yaml
 
 
 class EveryRedisValues(EveryValues, Case):
@@ -149,6 +149,7 @@ class Redis(RedisCase):
         where = by_name(database["volumeMounts"], "redis-tls")["mountPath"]
         self.assertEqual({parameters[f"tls-{f}-file"] for f in ("cert", "key", "ca-cert")}, {f"{where}/{f}" for f in ("tls.crt", "tls.key", "ca.crt")})
         self.assertEqual(by_name(spec["volumes"], "redis-tls")["secret"]["secretName"], "cert")
+        self.assertEqual(agent_secret_files(spec, "cert"), [parameters["tls-cert-file"]], "to warn of its expiry; never the key")
         self.assertEqual(by_name(database["ports"], "tcp-redis-tls")["containerPort"], 6380)
         for name in ("rd", "rd-ro", "rd-r", "rd-members"):
             self.assertIn(6380, [p["port"] for p in find(objects, "Service", name)["spec"]["ports"]])

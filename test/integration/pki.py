@@ -34,6 +34,13 @@ class Authority:
         return {"ca.crt": authority, "tls.crt": certificate, "tls.key": key}
 
 
+def expired_secret(folder, own):
+    """A server's certificate whose time is over, mounted as in a pod."""
+    secret = Secret(os.path.join(folder, "server-tls"), own)
+    secret.write(Authority(os.path.join(folder, "server-ca"), "server-ca").issue(folder, "server", "localhost", days=0))
+    return secret
+
+
 class Secret:
     """A folder as the kubelet mounts a Secret: names are links into ..data, which is a link that is swapped."""
     def __init__(self, folder, own):

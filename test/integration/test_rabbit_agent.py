@@ -15,6 +15,7 @@ import urllib.error
 import urllib.request
 
 import outputs
+import pki
 import procs
 from rabbit_beside import AGENT, PASSWORD, USER, Beside
 from rabbit_servers import Servers, sbin, wait
@@ -31,7 +32,8 @@ class Agent(unittest.TestCase):
         cls.servers = Servers(cls.scratch, 0, start=False)
         cls.beside = b = Beside(cls.servers, overrides={"rabbitmq/plugins": ["rabbitmq_management"]})
         b.overrides["rabbitmq/parameters"] = {"disk_free_limit.absolute": "50MB", "vm_memory_high_watermark.absolute": "1GB",
-                                              "management.tcp.ip": "127.0.0.1", "management.tcp.port": str(b.node.management_port)}
+                                              "management.tcp.ip": "127.0.0.1", "management.tcp.port": str(b.node.management_port),
+                                              "ssl_options.certfile": pki.expired_secret(b.home, b.own).path("tls.crt")}
         b.start()
 
     @classmethod
@@ -185,6 +187,9 @@ class Agent(unittest.TestCase):
         self.assertGreater(len(entries), 20)
 
     # ---- states ----
+
+    def test_08_status_warns_of_the_brokers_certificate(self):
+        self.until("a warning", lambda: "own certificate expires" in str(self.beside.status().get("warnings")))
 
     def test_10_blocked_is_ready(self):
         b = self.beside

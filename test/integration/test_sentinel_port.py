@@ -1,11 +1,10 @@
 #!/usr/bin/python3
 """The Sentinel port of a real agent: thousands of subscribers, its limit, and the port for TLS."""
-import os
 import resource
-import subprocess
 
 import redis
 
+import pki
 import procs
 from base import BOUND, main, say
 from redis_case import RedisCase
@@ -25,10 +24,7 @@ class TlsCluster(RedisCluster):
 
     def __init__(self, *args, **options):
         super().__init__(*args, **options)
-        key, certificate = (os.path.join(self.scratch.path, name) for name in ("key.pem", "certificate.pem"))
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=localhost"],
-                       check=True, capture_output=True, timeout=60)
-        self.own(key)
+        key, certificate = map(pki.expired_secret(self.scratch.path, self.own).path, ("tls.key", "tls.crt"))
         self.tls_port = self.ports.take()
         self.members[0].parameters.update({"tls-port": str(self.tls_port), "tls-cert-file": certificate, "tls-key-file": key, "tls-auth-clients": "no"})
 
@@ -46,6 +42,9 @@ class Port(RedisCase):
         host, port = self.c.wait("an address", self.told, BOUND)
         self.assertEqual(int(port), self.c.tls_port)
         self.assertTrue(redis.Redis(host, int(port), username=APP, password=PASSWORD, ssl=True, ssl_cert_reqs="none", socket_timeout=20).set("k", 1))
+
+    def test_status_warns_of_the_servers_certificate(self):
+        self.c.wait("a warning", lambda: "own certificate expires" in " ".join(self.c.members[0].ctl("status", check=False).stdout.split()), 2 * BOUND, 0.5)
 
     def test_subscribers_up_to_the_limit(self):
         m = self.c.members[0]

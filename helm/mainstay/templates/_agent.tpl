@@ -46,6 +46,12 @@ The container. Dict: root, databasePort, mounts (list of what the engine needs b
     {{- end }}
 {{- end -}}
 
+{{/* A volume with the server's certificate and without its key, so that the agent can warn of the expiry. Takes the Secret's name. */}}
+{{- define "mainstay.agent.serverCertificate" -}}
+- name: mainstay-server-certificate
+  secret: {secretName: {{ . | quote }}, defaultMode: 0440, items: [{key: tls.crt, path: tls.crt}]}
+{{- end -}}
+
 {{/* Who it is and where it is reached, and (env) where its data are, with the last accepted copy of a file that somebody emptied.
 Everything else stands in the file. Dict: root, databasePort, env (optional). */}}
 {{- define "mainstay.agent.env" -}}

@@ -102,6 +102,7 @@ cp /etc/mainstay/config/definitions-20-chart.json "$definitions/"
 {{- with $r.tls.secretName }}
 - name: tls
   secret: {secretName: {{ . | quote }}, defaultMode: 0440, items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+{{ include "mainstay.agent.serverCertificate" . }}
 {{- end }}
 {{- with $r.tls.caSecretName }}
 - name: tls-ca
@@ -173,6 +174,9 @@ initContainers:
   {{- end }}
   {{- if and .Values.rabbitmq.backup.enabled .Values.rabbitmq.backup.existingClaim }}
   {{- $mounts = append $mounts (dict "name" "backups" "mountPath" "/backups") }}
+  {{- end }}
+  {{- if .Values.rabbitmq.tls.secretName }}
+  {{- $mounts = append $mounts (dict "name" "mainstay-server-certificate" "mountPath" (printf "%s/server" (include "rabbitmq.tlsDir" .)) "readOnly" true) }}
   {{- end }}
   {{- $mounts = concat $mounts $storage.mounts }}
   {{- $env := list (dict "name" "MAINSTAY_RABBITMQ_DATA_DIR" "value" (include "rabbitmq.dataDir" .))

@@ -62,6 +62,9 @@ initContainers:
   {{- if $source }}
   {{- $mounts = append $mounts (dict "name" "source" "mountPath" "/etc/mainstay/source" "readOnly" true) }}
   {{- end }}
+  {{- if .Values.redis.tls.existingSecret }}
+  {{- $mounts = append $mounts (dict "name" "mainstay-server-certificate" "mountPath" "/etc/redis-tls" "readOnly" true) }}
+  {{- end }}
   {{- $mounts = concat $mounts $storage.mounts }}
   {{- $env := list (dict "name" "MAINSTAY_REDIS_DATA_DIR" "value" (include "redis.dataDir" .)) }}
   {{- /* Not in the file: a running agent of an older version would refuse it. Without a limit Kubernetes would tell the node's memory. */}}
@@ -124,6 +127,7 @@ volumes:
   {{- with .Values.redis.tls.existingSecret }}
   - name: redis-tls
     secret: {secretName: {{ . | quote }}, defaultMode: 0440}
+  {{- include "mainstay.agent.serverCertificate" . | nindent 2 }}
   {{- end }}
   {{- with $source }}
   - name: source

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/mounted_file.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/host_port.h"
 #include "lib/engine/redis/info/names.h"
@@ -206,7 +206,7 @@ std::string Prober::ServerCertificate() {
   const Settings settings = guard_.Active();
   const auto file = settings.parameters.find("tls-cert-file");
   certificate_ =
-      file == settings.parameters.end() ? "" : ReadFile(file->second, kMaxCertificate).value_or("");
+      file == settings.parameters.end() ? "" : ReadMountedFile(file->second, kMaxCertificate).value_or("");
   return certificate_;
 }
 
