@@ -139,12 +139,12 @@ def scale(w, m):
     m.healing_from()
 
 
-def certificate(w, secret):
+def certificate(w, secret, days=1):
     """Makes a Secret with a certificate for the primary's Service. Its name there, and a context that trusts it."""
     name = f"{w.release}.{NAMESPACE}.svc"
     folder = os.path.join(w.bed.layout.dir, "pki")
     authority = Authority(folder, "clients")
-    files = authority.issue(folder, "server", name)
+    files = authority.issue(folder, "server", name, days)
     path = os.path.join(folder, "secret.json")
     with open(path, "w", encoding="utf-8") as f:
         json.dump({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": secret}, "stringData": files}, f)
@@ -166,6 +166,10 @@ def tls(w, m):
         m.note(f"{s.version()}: {answer.decode(errors='replace').split()}")
     if answer != b"+OK\r\n+OK\r\n":
         m.problem("no write by TLS")
+    for days in (0, 1):  # the kubelet needs up to 90 s for a changed Secret, and the agent a minute more
+        certificate(w, "clients-tls", days)
+        w.wait("status warns of an expired certificate, and only of that",
+               lambda expired=not days: ("own certificate expires" in str(w.status(w.primary()).get("warnings"))) == expired, 240, 1)
 
 
 def password(w, m):
