@@ -51,8 +51,10 @@ mainstay_cluster_test(rabbit_cluster 900 long)
 mainstay_cluster_test(rabbit_probe 600 servers)
 # The agent beside one real node, under the shim.
 mainstay_cluster_test(rabbit_agent 900 servers)
-if(NOT MAINSTAY_QUICK)
+if(NOT MAINSTAY_QUICK)  # the cases with bounds on resident memory, which hold for the shipped build
   mainstay_script_test(NAME integration_rabbit_budgets COMMAND test_rabbit_agent.py -v Agent.test_30_small_and_quiet LABELS servers TIMEOUT 280)
+  mainstay_script_test(NAME integration_metrics_budgets COMMAND test_metrics.py -v Metrics.test_memory_after_many_scrapes LABELS servers TIMEOUT 280)
+  mainstay_script_test(NAME integration_audit_budgets COMMAND test_audit.py -v DatabaseLog.test_classes_long_lines_and_a_storm LABELS servers TIMEOUT 280)
 endif()
 # What was declared, rotations, backups, feature flags: the same, and a second node that a backup makes.
 mainstay_cluster_test(rabbit_definitions 600 servers)
