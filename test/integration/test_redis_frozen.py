@@ -120,6 +120,22 @@ class FrozenReplica(RedisCase):
         old.start()
         self.finish(load)
 
+    def never_wakes_up(self, new_agent):
+        """As a server whose crash handler hangs."""
+        load, _, frozen, _, pid = self.prepare()
+        if new_agent:
+            frozen.agent.kill()
+            frozen.start_agent()
+        self.c.wait("its end", lambda: not procs.alive(pid), 2 * BOUND)
+        self.finish(load)
+        self.assertTrue(frozen.ask("EXISTS", "much:399"))
+
+    def test_it_is_restarted_if_it_never_wakes_up(self):
+        self.never_wakes_up(new_agent=False)
+
+    def test_it_is_restarted_by_an_agent_that_it_never_answered(self):
+        self.never_wakes_up(new_agent=True)
+
     def test_it_wakes_up_as_the_primary_dies(self):
         """It can be asked, and has less."""
         load, old, _, other, pid = self.prepare()

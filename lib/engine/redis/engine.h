@@ -99,6 +99,7 @@ class RedisEngine : public Engine {
   absl::Status Attach(const Target& target, MonoTime deadline);
   absl::Status ClearForCopy(const Target& target, MonoTime deadline);
   absl::Status TakeDamagedBack(MonoTime deadline);
+  absl::Status KillIfHung(const Target& target, MonoTime deadline);
   absl::Status ReplaceDamaged(const Target& target, MonoTime deadline);
   absl::Status StartForCopy(const Target& target, MonoTime deadline);
   absl::Status Resync(const Target& target, const Info& info, bool had_data, MonoTime deadline);

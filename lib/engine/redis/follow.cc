@@ -1,4 +1,6 @@
 // Replication: makes the server a replica of one epoch's primary, and waits for the partial or full resync.
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
@@ -36,6 +38,24 @@ absl::Status RedisEngine::TakeDamagedBack(MonoTime deadline) {
   server_.Disconnect();
   if (state.running()) MAINSTAY_RETURN_IF_ERROR(shim_.Kill(deadline));  // it holds no data worth keeping
   return dir_.PutDamagedBack();
+}
+
+// A hung replica would never stream again. Its memory is given up only when a primary of its own cluster can
+// replace it, and a disk that stalls gets time. Fails instead of waiting, so that the probes go on; the next
+// attempt then finds a dead server.
+absl::Status RedisEngine::KillIfHung(const Target& target, MonoTime deadline) {
+  constexpr Duration kHungReplicaGrace = std::chrono::seconds(30);
+  const std::optional<MonoTime> since = session_.hung_since();
+  if (!since.has_value() || data_.cluster_id != target.cluster_id) return absl::OkStatus();
+  const MonoTime soon = std::min(deadline, BootClock().Now() + std::chrono::milliseconds(400));
+  if (const absl::Status ping = server_.Ask({"PING"}, soon).status(); ping.ok() || !RedisCode(ping).empty())
+    return absl::OkStatus();  // it woke up after the last probe
+  if (BootClock().Now() - *since < std::max(kHungReplicaGrace, guard_.Active().hung_after))
+    return absl::UnavailableError(options_.program + " does not answer; it is restarted if that goes on");
+  MAINSTAY_RETURN_IF_ERROR(peers_.AwaitPrimary(target, deadline));
+  server_.Disconnect();
+  MAINSTAY_RETURN_IF_ERROR(shim_.Kill(deadline));
+  return absl::UnavailableError(options_.program + " hung and was killed; it starts again");
 }
 
 // Moves visibly damaged files aside, but only once a primary with the data is reachable.
@@ -114,6 +134,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
     MAINSTAY_RETURN_IF_ERROR(TakeDamagedBack(deadline));
   MAINSTAY_RETURN_IF_ERROR(ClearForCopy(target, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  if (state.running()) MAINSTAY_RETURN_IF_ERROR(KillIfHung(target, deadline));
   if (!state.running() && data_.reinit) dir_.RemoveData();
   if (!state.running()) MAINSTAY_RETURN_IF_ERROR(ReplaceDamaged(target, deadline));
   MAINSTAY_RETURN_IF_ERROR(StartForCopy(target, deadline));

@@ -30,8 +30,9 @@ constexpr char kBusyScript[] =
     "a script is blocking clients (BUSY): wait for its end, or run SCRIPT KILL (for a function FUNCTION "
     "KILL)";
 constexpr char kStandsStill[] =
-    "Redis does not answer. A primary is killed for that only if a replica has its data, and not again right "
-    "after a failover: see `mainstay why`. Killing its process by hand loses what it alone has";
+    "Redis does not answer. A replica is restarted for that once its primary can be reached. A primary is "
+    "killed only if a replica has its data, and not again right after a failover: see `mainstay why`. "
+    "Killing its process by hand loses what it alone has";
 
 // The warning for an error that the server answered; "" if it did not answer.
 std::string WhyProbeRefused(const absl::Status& status) {
@@ -50,8 +51,14 @@ std::string WhyProbeRefused(const absl::Status& status) {
 
 }  // namespace
 
+void ProbeSession::OnStart() {
+  silent_ = last_.writable = false;
+  NoteHung(false);
+}
+
 void ProbeSession::OnStopped(const DbReport& report) {
   server_.Disconnect();
+  NoteHung(false);
   silent_ = false;
   if (!std::exchange(silent_since_, MonoTime()).is_past())
     board_.SetServerProblems({});  // why it did not answer
@@ -106,6 +113,10 @@ bool ProbeSession::Computes(const shim::State& before) {
   return ((state.ok() ? state->flags : before.flags) & shim::wire::kComputing) != 0;
 }
 
+void ProbeSession::NoteHung(bool hung) {
+  hung_since_ = hung ? std::optional(hung_since_.value_or(BootClock().Now())) : std::nullopt;
+}
+
 // `alive`: the warning if there is other proof that the server is alive; "" if not.
 void ProbeSession::ReportNoAnswer(const absl::Status& status, std::string alive, const shim::State& state,
                                   DbReport* report) {
@@ -117,10 +128,11 @@ void ProbeSession::ReportNoAnswer(const absl::Status& status, std::string alive,
     alive = std::move(refused);
     report->state = DbState::kRunning;
   }
-  if (report->state != DbState::kRunning) return;
+  if (report->state != DbState::kRunning) return NoteHung(silent_ && alive.empty() && !Computes(state));
   if (silent_since_.is_past() || !alive.empty()) silent_since_ = now;
   if (alive.empty() && now - silent_since_ < kLongestCommand && Computes(state)) alive = kComputes;
   report->verdict = alive.empty() ? Verdict::kHung : Verdict::kSaturated;
+  NoteHung(alive.empty());
   static LogLimiter limiter(std::chrono::seconds(30));
   if (uint64_t held = 0; !alive.empty() && limiter.Allow(now, &held))
     Log(LogLevel::kWarn, "redis", "Redis is blocking its clients", {{"remedy", alive}});
@@ -170,6 +182,7 @@ absl::StatusOr<std::vector<Reply>> ProbeSession::Replies(const shim::State& stat
   if (!absl::IsCancelled(replies.status())) silent_ = absl::IsDeadlineExceeded(replies.status());
   if (replies.ok()) {
     silent_since_ = MonoTime();
+    NoteHung(false);
     accepted_starts_ = state.starts;
     return replies;
   }

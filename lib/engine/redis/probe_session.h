@@ -6,6 +6,7 @@
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_PROBE_SESSION_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_PROBE_SESSION_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,11 +34,13 @@ class ProbeSession {
                       election::DbReport* report);
   absl::Status CheckAnswers(MonoTime deadline);
   bool silent() const { return silent_; }  // the last probe timed out
+  // Since when every probe has found the server without an answer and without use of the CPU.
+  std::optional<MonoTime> hung_since() const { return hung_since_; }
 
   // What stands for a silent server: the last answered probe, and what the agent has done to it since.
   const election::DbReport& last() const { return last_; }
   void Remember(const election::DbReport& report) { last_ = report; }
-  void OnStart() { silent_ = last_.writable = false; }
+  void OnStart();
   void OnStopped(const election::DbReport& report);
   void OnOpened(uint64_t position);
   void OnDetached();
@@ -48,6 +51,7 @@ class ProbeSession {
   void AdoptSilentPrimary(const shim::State& state);
   void NoteOpen(uint64_t position);
   bool Computes(const shim::State& before);
+  void NoteHung(bool hung);
 
   const Options& options_;
   const Canceller& canceller_;
@@ -60,6 +64,7 @@ class ProbeSession {
 
   election::DbReport last_;
   bool silent_ = false;
+  std::optional<MonoTime> hung_since_;
   MonoTime silent_since_;         // the last sign of life other than CPU time; the distant past: it answers
   uint32_t accepted_starts_ = 0;  // the shim's start count when a probe was last answered
 };
