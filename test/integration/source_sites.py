@@ -10,6 +10,8 @@ import sys
 import threading
 import unittest
 
+import psycopg2
+
 import pki
 import procs
 from harness import APP, PG_BIN, Cluster, Failure, Member
@@ -223,7 +225,10 @@ def assert_nothing_lost(load, *servers):
     problems = []
 
     def complete():
-        problems[:] = compare(load, lambda table: {f"{s.cluster.name}/{s.name}": {r[0] for r in s.sql(f"SELECT id FROM {table}")} for s in servers})[1]
+        try:
+            problems[:] = compare(load, lambda table: {f"{s.cluster.name}/{s.name}": {r[0] for r in s.sql(f"SELECT id FROM {table}")} for s in servers})[1]
+        except psycopg2.OperationalError as error:  # a member may still be rewound after its leader
+            problems[:] = [str(error)]
         return not problems
     try:
         servers[0].cluster.wait("all servers have all rows", complete, 30, 0.5)
