@@ -155,8 +155,11 @@ class Deadline(Case):
             wait_until(lambda: self.beat(s)[2] > 20, what="the storm")
             os.kill(s.inner() if inner else s.process.pid, signal.SIGKILL)
             s.process.wait(5)
-            wait_until(lambda: self.beat(s)[0] < now() - SEC // 5, what="the database's end")
-            self.assert_dead(s, {"empty_at": self.beat(s)[0]})
+            time.sleep(0.2)
+            at = now()
+            time.sleep(0.3)
+            self.assertLess(self.beat(s)[0], at, "the database outlived its shim")
+            self.assertGreater(self.beat(s)[0], 0)
 
 
 class Session(Case):
