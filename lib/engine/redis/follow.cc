@@ -47,8 +47,7 @@ absl::Status RedisEngine::KillIfHung(const Target& target, MonoTime deadline) {
   constexpr Duration kHungReplicaGrace = std::chrono::seconds(30);
   const std::optional<MonoTime> since = session_.hung_since();
   if (!since.has_value() || data_.cluster_id != target.cluster_id) return absl::OkStatus();
-  const MonoTime soon = std::min(deadline, BootClock().Now() + std::chrono::milliseconds(400));
-  if (const absl::Status ping = server_.Ask({"PING"}, soon).status(); ping.ok() || !RedisCode(ping).empty())
+  if (const absl::Status ping = session_.Ping(deadline); ping.ok() || !RedisCode(ping).empty())
     return absl::OkStatus();  // it woke up after the last probe
   if (BootClock().Now() - *since < std::max(kHungReplicaGrace, guard_.Active().hung_after))
     return absl::UnavailableError(options_.program + " does not answer; it is restarted if that goes on");

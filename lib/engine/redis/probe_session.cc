@@ -192,12 +192,16 @@ absl::StatusOr<std::vector<Reply>> ProbeSession::Replies(const shim::State& stat
   return replies;
 }
 
+absl::Status ProbeSession::Ping(MonoTime deadline) {
+  const MonoTime soon = std::min(deadline, BootClock().Now() + std::chrono::milliseconds(400));
+  return server_.Ask({"PING"}, soon).status();
+}
+
 // Fails soon if the server is a primary that does not answer. While a request waits for it no probe runs, and
 // without probes the lease is not renewed.
 absl::Status ProbeSession::CheckAnswers(MonoTime deadline) {
   if (!last_.writable) return absl::OkStatus();
-  const MonoTime soon = std::min(deadline, BootClock().Now() + std::chrono::milliseconds(400));
-  if (!silent_ && !absl::IsDeadlineExceeded(server_.Ask({"PING"}, soon).status())) return absl::OkStatus();
+  if (!silent_ && !absl::IsDeadlineExceeded(Ping(deadline))) return absl::OkStatus();
   return absl::UnavailableError(
       absl::StrCat(options_.program, " does not answer now: see `mainstay status`"));
 }

@@ -32,6 +32,7 @@ class ProbeSession {
                                              election::DbReport* report);
   void ReportNoAnswer(const absl::Status& status, std::string alive, const shim::State& state,
                       election::DbReport* report);
+  absl::Status Ping(MonoTime deadline);  // gives up soon, so that the probes go on
   absl::Status CheckAnswers(MonoTime deadline);
   bool silent() const { return silent_; }  // the last probe timed out
   // Since when every probe has found the server without an answer and without use of the CPU.
