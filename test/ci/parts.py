@@ -11,7 +11,8 @@ SHARES = pathlib.Path(__file__).with_name("shares.txt")
 DEV = str(ROOT / "dev")
 CORES = len(os.sched_getaffinity(0))
 # Labels of ctest. A test without any of them is of the kind `unit`.
-KINDS = ("tidy", "servers", "helm", "api", "pods", "platform", "volumes", "sites", "major", "publish", "tutorial", "storages", "versions", "scale", "deb", "long")
+KINDS = ("tidy", "servers", "helm", "api", "pods", "faults", "platform", "volumes", "sites", "major", "publish", "tutorial", "storages", "versions", "scale",
+         "deb", "long")
 CANNOT = 3  # the exit status of what this machine cannot do
 
 
@@ -69,6 +70,8 @@ PARTS = {part.name: part for part in (
          ((DEV, "kube", "build", *API_PROGRAMS), (sys.executable, "test/conformance/test_kube_elector.py", "--build"))),
     Part("pods", "images, a real Kubernetes on this machine, and the charts' pods under some faults", 4200, (ctest("release", "-L", labels("pods"), jobs=1),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis")), needs=()),
+    Part("faults", "the charts' pods under every fault, on the default versions", 9000, (ctest("release", "-L", labels("faults"), jobs=1),),
+         ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18", "redis-8.8", "rabbitmq-4.2")), needs=()),
     Part("platform", "what platforms expect of the charts, rendered and in pods, and every connection against the NetworkPolicies", 2400,
          (ctest("release", "-L", labels("platform"), jobs=1),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis", "rabbitmq-4.2")), needs=()),
@@ -101,6 +104,16 @@ def on_version(word: str) -> Part:
     return Part(version, suites.replace(",", ", "), 3600, ((sys.executable, "test/integration/versions.py", version, "--tests", suites),))
 
 
+def some_of(word: str) -> Part:
+    """api:kube_faults,kube_rights"""
+    name, _, names = word.partition(":")
+    part, suites = PARTS[name], tuple(names.split(","))
+    *first, last = part.commands
+    if "-L" not in last:
+        raise Unknown(f"'{word}': the part {name} runs only whole")
+    return dataclasses.replace(part, about=", ".join(suites), commands=(*first, (*last, "-R", labels(*suites))), suites=suites)
+
+
 def choose(words: list[str]) -> list[Part]:
     """The parts that these words name, each once and after what it needs. Names of tests become one last part."""
     chosen: dict[str, Part] = {}
@@ -108,6 +121,8 @@ def choose(words: list[str]) -> list[Part]:
     for word in (name for word in words for name in FORMER_NAMES.get(word, (word,))):
         if word in PARTS:
             chosen[word] = PARTS[word]
+        elif word.partition(":")[0] in PARTS:
+            chosen[word] = some_of(word)
         elif re.fullmatch(r"\w+=[\d.]+:[\w,]+", word):
             chosen[word] = on_version(word)
         elif re.fullmatch(r"[a-z]+_\w+", word):
@@ -131,8 +146,8 @@ def shares() -> list[list[str]]:
 
 
 def of_all_shares() -> list[Part]:
-    """Share by share, as CI runs them. Parts without a name of their own get the share's number, or their logs would replace each other."""
-    return [part if part.name in PARTS else dataclasses.replace(part, name=f"{number}-{part.name}")
+    """Share by share, as CI runs them. Parts that are not one of PARTS, whole, get the share's number, or their logs would replace each other."""
+    return [part if part in PARTS.values() else dataclasses.replace(part, name=f"{number}-{part.name}")
             for number, share in enumerate(shares(), 1) for part in choose(share)]
 
 

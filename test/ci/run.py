@@ -121,6 +121,7 @@ def parser() -> argparse.ArgumentParser:
 {about}
 
 ./dev test integration_backup            one suite; `ctest --test-dir build/quick -N` lists them
+./dev test api:kube_faults,kube_rights   some suites of a part, with what the part prepares
 ./dev test postgresql=18:backup,drill    suites on another version of a server; every version: ./dev test --versions --help
 ./dev test pods --engine redis           the pods of one chart under every fault, for half an hour: ./dev test pods --help""",
                                 description=f"Runs the named parts, or these: {' '.join(parts.STANDARD)}. Their output is in build/logs/test-PART.log.")

@@ -118,14 +118,26 @@ class Lists(Scratch):
         # From a copy of the lists: ctest writes its logs where it looks, and one is running there.
         build = pathlib.Path(os.environ["MAINSTAY_BUILD"])
         shutil.copytree(build, self.folder / "build", ignore=lambda at, names: [n for n in names if n != "CTestTestfile.cmake" and not pathlib.Path(at, n).is_dir()])
-        listed = subprocess.run(["ctest", "--show-only=json-v1", "-L", "^long$"], cwd=self.folder / "build", capture_output=True, check=True, timeout=60)
-        long = {test["name"] for test in json.loads(listed.stdout)["tests"]}
-        words = [word for share in parts.shares() for word in share]
-        on_versions = {f"integration_{suite}" for word in words if ":" in word for suite in word.partition(":")[2].split(",")}
+
+        def labelled(label):
+            listed = subprocess.run(["ctest", "--show-only=json-v1", "-L", f"^{label}$"], cwd=self.folder / "build", capture_output=True, check=True, timeout=60)
+            return {test["name"] for test in json.loads(listed.stdout)["tests"]}
+        long, words = labelled("long"), [word for share in parts.shares() for word in share]
+        named = [(before, suite) for before, colon, suites in (word.partition(":") for word in words) if colon for suite in suites.split(",")]
+        on_versions = {f"integration_{suite}" for before, suite in named if "=" in before}
+        in_pieces = {before for before, _ in named if before in parts.PARTS}
         self.assertGreater(len(long), 50)
         self.assertEqual(long - set(words) - on_versions, set(), "add these to test/ci/shares.txt")
         self.assertEqual({word for word in words if ":" not in word} - long - parts.PARTS.keys(), set(), "there are no such tests")
-        self.assertEqual(parts.PARTS.keys() - set(parts.CI) - set(words), {"long"})
+        self.assertEqual(parts.PARTS.keys() - set(parts.CI) - set(words) - in_pieces, {"long"})
+        for name in in_pieces:
+            self.assertEqual({suite for before, suite in named if before == name}, labelled(name), f"the shares must have every suite of {name}")
+
+    def test_some_suites_of_a_part_get_its_preparation(self):
+        whole, some = parts.PARTS["api"], parts.choose(["api:kube_copy,kube_tokens"])[-1]
+        self.assertEqual((some.prepare, some.suites), (whole.prepare, ("kube_copy", "kube_tokens")))
+        self.assertEqual(some.commands, ((*whole.commands[0], "-R", "^(kube_copy|kube_tokens)$"),))
+        self.assertRaisesRegex(parts.Unknown, "only whole", parts.choose, ["lint:kube_copy"])
 
     def test_former_names(self):
         for former, now in (("integration", "servers"), ("cluster", "pods"), ("clusters", "long"), ("kube", "pods")):

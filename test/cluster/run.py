@@ -203,8 +203,10 @@ def parse(argv):
                                 epilog="Cases:\n" + "\n".join(f"  {c.name:16} {c.function.__doc__}" for c in CASES + [c for c in RABBITMQ if c.name not in {known.name for known in CASES}]))
     p.add_argument("--engine", choices=sorted(ENGINES), default="postgresql", help="the database: its chart, its clients (default: postgresql)")
     p.add_argument("--version", help="of the server, as in `./dev image postgres-18` (default: Debian's)")
-    p.add_argument("--only", metavar="CASE,...", help="these cases, in the given order")
-    p.add_argument("--quick", action="store_true", help="a subset of less than ten minutes, with shorter waits")
+    which = p.add_mutually_exclusive_group()
+    which.add_argument("--only", metavar="CASE,...", help="these cases, in the given order")
+    which.add_argument("--slice", metavar="N/M", help="the Nth of M equal parts of all cases")
+    p.add_argument("--quick", action="store_true", help="shorter waits; without --only or --slice, a subset of less than ten minutes")
     p.add_argument("--prefix", default="clus", help="of the bed (docs/TESTBED.md)")
     p.add_argument("--lock", choices=("configmap", "lease"), default="configmap", help="election.lock of the release")
     p.add_argument("--profile", choices=("default", "fast"), default="default", help="election.profile of the release")
@@ -216,11 +218,16 @@ def parse(argv):
     wrong = [n for n in (o.only or "").split(",") if n and n not in known]
     if wrong:
         p.error(f"--only: no case '{wrong[0]}'; there are {', '.join(known)}")
-    if o.write_docs and o.quick:
-        p.error("--write-docs: the page has the full waits; not with --quick")
+    if o.write_docs and (o.quick or o.slice):
+        p.error("--write-docs: the page has all cases, with the full waits; not with --quick or --slice")
     if o.version:
         ENGINES[o.engine].of_version(o.version)
     o.cases = [known[n] for n in o.only.split(",") if n] if o.only else [c for c in known.values() if c.quick or not o.quick]
+    if o.slice:
+        slices = {f"{n + 1}/{m}": (n * len(known) // m, (n + 1) * len(known) // m) for m in range(1, len(known) + 1) for n in range(m)}
+        if o.slice not in slices:
+            p.error(f"--slice {o.slice}: give N/M such as 1/3, with N at most M and M at most {len(known)}")
+        o.cases = list(known.values())[slice(*slices[o.slice])]
     return o
 
 

@@ -9,6 +9,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "kube"), os.path.join(os.path.dirname(HERE), "integration")]
 
 import report
+import run
 from cases import CASES, cases_of
 from engine_redis import CONFIRMED, LOG, PROBE, ROWS
 from engines import ENGINES
@@ -115,6 +116,10 @@ class Page(unittest.TestCase):
         for engine in ENGINES.values():
             for case in cases_of(engine):
                 self.assertIn(type(engine.goal(case)), (float, type(None)))
+
+    def test_the_slices_have_every_case_once(self):
+        for name, engine in ENGINES.items():
+            self.assertEqual([c for n in "123" for c in run.parse(["--engine", name, "--quick", "--slice", f"{n}/3"]).cases], cases_of(engine))
 
     def test_the_page_shows_the_figures(self):
         with open(report.JSON_FILE, encoding="utf-8") as f, open(report.TEXT_FILE, encoding="utf-8") as page:
