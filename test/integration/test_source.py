@@ -16,6 +16,8 @@ class Moving(SourceCase):
         site.wait_green()
         self.assertEqual(old.superuser("SELECT ssl FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"), "t")
         self.assertEqual([leader.http(path)[0] for path in ("/primary", "/standby-leader", "/readyz")], [503, 200, 200])
+        for name in ("mainstay_source_following", "mainstay_source_lag_bytes"):  # the alerts read these
+            site.wait(name, lambda name=name: f"\n{name} " in leader.http("/metrics")[1], 60)
         self.assertEqual(leader.sql("SELECT current_setting('TimeZone'), current_setting('archive_mode')"), [("Asia/Tokyo", "off")])
         self.assertEqual(leader.superuser("SHOW DateStyle"), "ISO, DMY")
         self.assert_refused(site, "promote", because="the source accepts writes")

@@ -23,6 +23,8 @@ QUICK, CALM = "db", "calm"
 BOUND = 120  # seconds for a fault to arrive, or its remedy
 # Absent while all is well.
 OF_FAULTS = {"mainstay_problem", "mainstay_event_timestamp_seconds"}
+# Only a cluster with a source has these; integration/test_source.py reads them from one.
+OF_FOLLOWERS = {"mainstay_source_following", "mainstay_source_lag_bytes"}
 
 
 def rule_groups(chart, release, namespace, values):
@@ -164,7 +166,7 @@ class AlertCase(unittest.TestCase):
     def assert_names_are_scraped(self, but=()):
         names = metric_names(self.rules)
         self.assertGreater(len(names), 10)
-        self.assertEqual(names - self.prometheus.names() - OF_FAULTS - set(but), set())
+        self.assertEqual(names - self.prometheus.names() - OF_FAULTS - OF_FOLLOWERS - set(but), set())
 
     def fill(self, folder, percent_free):
         """Returns the file to delete."""
