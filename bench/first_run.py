@@ -53,16 +53,19 @@ def timed(clone: pathlib.Path, *command: str, until: str = "") -> float:
 
 def measure(commit: str, with_test: bool) -> dict[str, float]:
     out = {}
+
+    def keep(name: str, seconds: float) -> None:
+        out[name] = seconds
+        print(f"{commit}: {name} {seconds:.0f} s", flush=True)
     with cold_clone(commit) as clone:
-        out["demo"] = timed(clone, "./dev", "demo", "--tour", until="crash ")
+        keep("demo", timed(clone, "./dev", "demo", "--tour", until="crash "))
         [build] = clone.glob("build/*/build.ninja")
         with (clone / CHANGED).open("a", encoding="utf-8") as source:
             source.write("int changed_by_the_benchmark;\n")
-        out["change"] = timed(clone, "./dev", "build", build.parent.name, "mainstay")
+        keep("change", timed(clone, "./dev", "build", build.parent.name, "mainstay"))
     if with_test:
         with cold_clone(commit) as clone:
-            out["test"] = timed(clone, "./dev", "test")
-    print(f"{commit}: " + ", ".join(f"{name} {seconds:.0f} s" for name, seconds in out.items()), flush=True)
+            keep("test", timed(clone, "./dev", "test"))
     return out
 
 
