@@ -52,11 +52,11 @@ IN_A_BROWSER = {"integration_page", "integration_dashboards_perses"}
 PARTS = {part.name: part for part in (
     Part("format", "clang-format, and the linters of new scripts", 600, ((DEV, "lint", "--format", "--scripts"),), needs=()),
     Part("build", "everything, unoptimised", 2400, (build("quick"),), needs=()),
-    # A third of these wait for a socket or a process.
-    Part("unit", "unit, conformance, scenario and simulation tests", 1500, (ctest("quick", "-LE", labels(*KINDS), jobs=CORES + 1),)),
+    # More jobs than cores, since these tests wait for sockets, processes and leases for much of their time.
+    Part("unit", "unit, conformance, scenario and simulation tests", 1500, (ctest("quick", "-LE", labels(*KINDS), jobs=CORES + 2),)),
     Part("tidy", "the house rules, and the installed library as a stranger uses it", 900, kind("tidy")),
-    Part("servers", "real servers: a failover and a switchover of each engine, a restore, released data", 1800, kind("servers")),
-    Part("helm", "the charts, rendered and in a real API server", 1200, kind("helm"), ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)),
+    Part("servers", "real servers: a failover and a switchover of each engine, a restore, released data", 1800, kind("servers", jobs=CORES + 1)),
+    Part("helm", "the charts, rendered and in a real API server", 1200, kind("helm", jobs=CORES + 1), ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)),
     Part("lint", "clang-tidy on the C++ that the commit changed", 3000, ((DEV, "lint", "--clang-tidy"),)),
     Part("release", "the programs as they are shipped, through the demo's tour and the agent's budgets", 2400,
          (build("release", *AGENT), ctest("release", "-R", labels("integration_tour", "integration_.*_budgets"))), needs=()),
