@@ -1,4 +1,4 @@
-"""What passed, failed and was skipped, from the output of ctest, GoogleTest, unittest and versions.py."""
+"""What passed, failed and was skipped, from the output of ctest, GoogleTest, unittest, versions.py and the suite of pods."""
 import dataclasses
 import re
 
@@ -7,16 +7,19 @@ VERSION_VERDICT = re.compile(r"^(ok|FAILED|skipped) +(\w+ \S+ +\w+) +\d+ s\b *(.
 OUTPUT = re.compile(r"^\d+/\d+ Test: (\S+)\n.*?^Output:\n-+\n(.*?)^<end of output>", re.M | re.S)
 GTEST_SKIP = re.compile(r"^\[ RUN      \] (\S+)\n((?:(?!\[ RUN      \]).*\n)*?)\[  SKIPPED \] \1", re.M)
 UNITTEST = re.compile(r"^\w+ \(([\w.]+)\)|\bskipped ['\"](.*)['\"]$", re.M)
+LEFT_OUT = re.compile(r"^ *left out: (.+?): (.*)", re.M)
+OVER_GOAL = re.compile(r"^over goal (\S+) +(outage .*?\(goal [\d.]+\))", re.M)
 CAUSE = re.compile(r"^ +problem: |^FAILED\b|^(FAIL|ERROR): |\[  FAILED  \]|: Failure$|^[A-Za-z.]*(Error|Failure|Failed): |ended early:|error: |Sanitizer: ")
 
 
 @dataclasses.dataclass
 class Results:
-    """Suites by name. `skipped` and `skipped_cases` are lines for people: what, and why."""
+    """Suites by name. The others are lines for people: what was skipped and why, and outages that passed but were longer than their goal."""
     passed: list[str] = dataclasses.field(default_factory=list)
     failed: list[str] = dataclasses.field(default_factory=list)
     skipped: list[str] = dataclasses.field(default_factory=list)
     skipped_cases: list[str] = dataclasses.field(default_factory=list)
+    over_goal: list[str] = dataclasses.field(default_factory=list)
 
 
 def last_line(text: str) -> str:
@@ -60,7 +63,8 @@ def read(printed: str, last_test_log: str) -> Results:
             results.passed.append(name)
         else:
             results.failed.append(f"{name} ({verdict})")
-        results.skipped_cases += [f"{name}, {case}: {why}" for case, why in cases]
+        results.skipped_cases += [f"{name}, {case}: {why}" for case, why in (*cases, *LEFT_OUT.findall(output))]
+        results.over_goal += [f"{name}, {case}: {outage}" for case, outage in OVER_GOAL.findall(output)]
         results.skipped_cases += [f"{name}, {' '.join(what.split())}: {why}" for word, what, why in VERSION_VERDICT.findall(output) if word == "skipped"]
     if not outputs:
         for word, what, why in VERSION_VERDICT.findall(printed):

@@ -103,7 +103,7 @@ def run_all(chosen: list[Part], logs: pathlib.Path, passed: journal.Journal | No
             broken.add(part.name)
             say("\n".join([f"--- the last lines of {log}", *text_of(log).splitlines()[-60:]]))
             causes += [f"{part.name}: {line}" for line in results.causes(text_of(log))] + [f"{part.name}: all of it is in {log}"]
-    for title, lines in (("skipped cases of suites that ran", total.skipped_cases), ("skipped", total.skipped)):
+    for title, lines in (("outages over their goal", total.over_goal), ("skipped cases of suites that ran", total.skipped_cases), ("skipped", total.skipped)):
         if lines:
             say("\n  ".join([f"\n{title}", *lines]))
     say("\n".join([f"\n{'part':20} {'result':8} {'s':>5}", *table, f"{'total':29} {time.monotonic() - begun:5.0f}"]))

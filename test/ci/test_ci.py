@@ -35,6 +35,14 @@ class Hanging(unittest.TestCase):
     def test_a(self): time.sleep(600)
 unittest.main()
 """
+PODS = """
+import sys
+sys.path[:0] = ["{root}/test/cluster", "{root}/test/kube"]
+import pools, report
+pools.usable(pools.JAVA, True, print)
+for case, seconds in (("slow", 2), ("quick", 1)):
+    report.print_row(dict(case=case, ok=True, problems=[], goal_s=1.5, kept_s=seconds, kept_until_s=3, fresh_s=1, fresh_until_s=3))
+"""
 
 
 class Scratch(unittest.TestCase):
@@ -70,6 +78,15 @@ class Runner(Scratch):
     def test_skipped_cases_of_googletest(self):
         output = "[ RUN      ] A.Runs\n[       OK ] A.Runs (0 ms)\n[ RUN      ] A.Not\na.cc:1: Skipped\nneeds root\n[  SKIPPED ] A.Not (0 ms)\n[  SKIPPED ] A.Not\n"
         self.assertEqual(run.results.skipped_cases(output), [("A.Not", "needs root")])
+
+    def test_pods_name_the_clients_left_out_and_the_outages_over_their_goal(self):
+        (self.folder / "pods.py").write_text(PODS.format(root=parts.ROOT))
+        (self.folder / "CTestTestfile.cmake").write_text(f"add_test(pods {sys.executable} pods.py)\n")
+        status, out = self.report(parts.Part("some", "", 100, (("ctest", "--test-dir", str(self.folder)),)))
+        self.assertEqual(status, 0, out)
+        self.assertIn("\n  pods, pool hikaricp: only without --quick\n", out)
+        self.assertIn("their goal\n  pods, slow: outage kept 2.00 s (until 3.00), fresh 1.00 s (until 3.00) (goal 1.5)\n\n", out)
+        self.assertIn("1 passed, 0 failed, 0 skipped; 1 single cases skipped", out)
 
     def test_a_suite_that_hangs_fails(self):
         status, out = self.through_ctest("Some", "Hanging")

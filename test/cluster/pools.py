@@ -27,14 +27,14 @@ JAVA = ("hikaricp",)
 def usable(kinds, quick, say):
     """Those that this machine has the programs for. A Java machine takes seconds to start in each case: not in the quick run."""
     missing = [p for p in ("javac", "mvn") if not shutil.which(p)]
-    if missing and not quick and set(kinds) & set(JAVA):
-        say(f"left out, no {' and no '.join(missing)} here: {', '.join(sorted(set(kinds) & set(JAVA)))}")
     out = tuple(k for k in kinds if k not in JAVA or not (quick or missing))
+    for kind in sorted(set(kinds) - set(out)):
+        say(f"left out: pool {kind}: " + ("only without --quick" if quick else f"no {' and no '.join(missing)} here"))
     for kind in out:
         try:
             program(kind)  # fetched now: the clients' network has no way out
         except shell.Failed as why:
-            say(f"LEFT OUT, it cannot be fetched: {kind}: {why}")
+            say(f"left out: pool {kind}: it cannot be fetched: {why}")
             out = tuple(k for k in out if k != kind)
     return out
 
