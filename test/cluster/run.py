@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import json
 import os
+import re
 import shutil
 import sys
 import time
@@ -224,10 +225,11 @@ def parse(argv):
         ENGINES[o.engine].of_version(o.version)
     o.cases = [known[n] for n in o.only.split(",") if n] if o.only else [c for c in known.values() if c.quick or not o.quick]
     if o.slice:
-        slices = {f"{n + 1}/{m}": (n * len(known) // m, (n + 1) * len(known) // m) for m in range(1, len(known) + 1) for n in range(m)}
-        if o.slice not in slices:
+        given = re.fullmatch(r"(\d+)/(\d+)", o.slice)
+        n, m = map(int, given.groups()) if given else (0, 0)
+        if not 1 <= n <= m <= len(known):
             p.error(f"--slice {o.slice}: give N/M such as 1/3, with N at most M and M at most {len(known)}")
-        o.cases = list(known.values())[slice(*slices[o.slice])]
+        o.cases = list(known.values())[(n - 1) * len(known) // m:n * len(known) // m]
     return o
 
 
