@@ -5,6 +5,7 @@ import io
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -149,6 +150,15 @@ class Lists(Scratch):
         self.assertEqual(parts.PARTS.keys() - set(parts.CI) - set(words) - in_pieces, {"long"})
         for name in in_pieces:
             self.assertEqual({suite for before, suite in named if before == name}, labelled(name), f"the shares must have every suite of {name}")
+
+    def test_the_default_versions_of_the_charts_come_round(self):
+        words = [word for share in parts.shares() for word in share]
+        slices = (parts.ROOT / "test" / "cluster" / "CMakeLists.txt").read_text()
+        for engine, image in (("postgresql", "postgres"), ("redis", "redis"), ("rabbitmq", "rabbitmq")):
+            [version] = re.findall(r"a new one gets (?:Redis )?(\d+(?:\.\d+)?)", (parts.ROOT / "helm" / engine / "values.yaml").read_text())
+            self.assertTrue(any(word.startswith(f"{engine}={version}:") for word in words), f"no share has {engine}={version}")
+            self.assertIn(f"--engine {engine} --version {version} ", slices)
+            self.assertIn(f"{image}-{version}", parts.PARTS["faults"].prepare[-1])
 
     def test_some_suites_of_a_part_get_its_preparation(self):
         whole, some = parts.PARTS["api"], parts.choose(["api:kube_copy,kube_tokens"])[-1]
