@@ -43,6 +43,7 @@ class Members(ClusterCase):
             m.wipe()
             m.start()
             self.c.wait_ready(BOUND)
+            self.c.wait_probes([m])  # the primary sees it stream before its own agent has looked at the copy
             self.assertEqual(m.status()["database"]["system_id"], system)
         self.finish(load)
 
