@@ -51,7 +51,7 @@ add_test(NAME tidy_headline COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/headli
 set_tests_properties(tidy_headline PROPERTIES LABELS tidy TIMEOUT 60)
 
 # Each header of a library compiles alone. The build itself proves that of those that are the first include of their own .cc; for
-# each other one there is a file here that includes nothing else. Not part of a normal build.
+# each other one there is a file here that includes nothing else. Not part of a normal build: `./dev test lint` builds it.
 get_property(libraries GLOBAL PROPERTY MAINSTAY_LIBRARIES)
 file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/lib/*.h ${PROJECT_SOURCE_DIR}/agent/*.h)
 set(sources)
@@ -73,5 +73,3 @@ list(REMOVE_ITEM libraries elector)  # each of its headers has its .cc
 list(TRANSFORM libraries PREPEND mainstay_)
 target_link_libraries(headers_alone PRIVATE ${libraries} mainstay_flags mainstay_dep_boost mainstay_dep_pq mainstay_dep_grpc mainstay_dep_yaml mainstay_proto_grpc)
 target_compile_options(headers_alone PRIVATE -O0 -g0 -w)
-add_test(NAME tidy_headers COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR} --target headers_alone)
-set_tests_properties(tidy_headers PROPERTIES LABELS tidy TIMEOUT 300 RUN_SERIAL ON)
