@@ -110,10 +110,12 @@ std::string DurabilityLine(const Cluster& cluster) {
   if (d.in_force() == v1::DURABILITY_ASYNC) return out + ": the primary acknowledges alone";
   if (d.sync_k() > 0) {
     absl::StrAppend(&out, ": each write waits for ", d.sync_k(), " of ", absl::StrJoin(d.sync_names(), ", "));
-  } else if (!cluster.leader.empty()) {
+  } else if (coordinator::IsLeader(cluster.best->role())) {  // only the primary knows who acknowledges
     absl::StrAppend(&out, d.in_force() == v1::DURABILITY_STRICT
                               ? ": no replica acknowledges, writes wait"
                               : ": no replica acknowledges, the primary is alone");
+  } else if (!cluster.leader.empty()) {
+    absl::StrAppend(&out, ": who acknowledges is unknown");
   }
   if (d.voters_size() > 0) {
     absl::StrAppend(&out, "; a failover needs ", d.freeze(), " of ", absl::StrJoin(d.voters(), ", "));

@@ -54,6 +54,15 @@ TEST_F(Cluster3, StatusWithTheLeaderDead) {
   EXPECT_EQ(Invoke({"status", "--address", Address("a") + "," + Address("c")}).code, 0);
 }
 
+TEST_F(Cluster3, OnlyThePrimarySaysThatItIsAlone) {
+  for (auto& [name, agent] : agents_) agent->api.Publish([](rpc::StatusView& v) { v.durability.sync = {}; });
+  EXPECT_THAT(Invoke({"status", "--address", Address("b")}).out, HasSubstr("no replica acknowledges"));
+  agents_.erase("a");
+  const std::string out = Invoke({"status", "--address", Address("b")}).out;
+  EXPECT_THAT(out, Not(HasSubstr("no replica acknowledges")));
+  EXPECT_THAT(out, HasSubstr("who acknowledges is unknown; a failover needs 2 of b, c"));
+}
+
 // What is not known is left out: PostgreSQL's former primary knows neither times nor keys.
 TEST_F(Cluster3, StatusShowsWhatAFailoverLost) {
   const auto lost = [&](rpc::LossView loss) {
