@@ -6,6 +6,8 @@ VERDICT = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+) \.*(?: +|\*\*\*)(Passed|Skip
 VERSION_VERDICT = re.compile(r"^(ok|FAILED|skipped) +(\w+ \S+ +\w+) +\d+ s\b *(.*)", re.M)
 OUTPUT = re.compile(r"^\d+/\d+ Test: (\S+)\n.*?^Output:\n-+\n(.*?)^<end of output>", re.M | re.S)
 GTEST_SKIP = re.compile(r"^\[ RUN      \] (\S+)\n((?:(?!\[ RUN      \]).*\n)*?)\[  SKIPPED \] \1", re.M)
+GTEST_DISABLED = re.compile(r"^\[ DISABLED \] (\S+)", re.M)
+GTEST_SELECTION = re.compile(r"^Note: (Google Test filter = .*|This is test shard .*)", re.M)
 UNITTEST = re.compile(r"^\w+ \(([\w.]+)\)|\bskipped ['\"](.*)['\"]$", re.M)
 LEFT_OUT = re.compile(r"^ *left out: (.+?): (.*)", re.M)
 OVER_GOAL = re.compile(r"^over goal (\S+) +(outage .*?\(goal [\d.]+\))", re.M)
@@ -29,6 +31,9 @@ def last_line(text: str) -> str:
 def skipped_cases(output: str) -> list[tuple[str, str]]:
     """(case, why). unittest names its cases only with -v; those that it counts and does not name are listed, too."""
     out = [(case, last_line(text)) for case, text in GTEST_SKIP.findall(output)]
+    disabled = GTEST_DISABLED.findall(output)  # those of a suite without a case that runs are only counted
+    disabled += ["a case"] * (sum(map(int, re.findall(r"YOU HAVE (\d+) DISABLED", output))) - len(disabled))
+    out += [(case, "it is marked DISABLED_") for case in disabled] + [("the other cases", note) for note in GTEST_SELECTION.findall(output)]
     case, named = "", 0
     for name, why in UNITTEST.findall(output):
         if name:
@@ -41,11 +46,10 @@ def skipped_cases(output: str) -> list[tuple[str, str]]:
 
 
 def nothing_ran(output: str) -> bool:
-    """Every case skipped itself. A class that does so in setUpClass counts as skipped, but not as run."""
+    """There was no case, or every case skipped itself. A class that does so in setUpClass counts as skipped, but not as run."""
     ran = re.findall(r"^Ran (\d+) test", output, re.M)
     if ran:
-        cases = len(skipped_cases(output))
-        return cases > 0 and cases - len(re.findall(r"^setUpClass \(", output, re.M)) >= sum(map(int, ran))
+        return len(skipped_cases(output)) - len(re.findall(r"^setUpClass \(", output, re.M)) >= sum(map(int, ran))
     return bool(re.search(r"^\[  PASSED  \] 0 tests", output, re.M))
 
 
@@ -56,7 +60,9 @@ def read(printed: str, last_test_log: str) -> Results:
     for name, verdict in VERDICT.findall(printed):
         output = outputs.get(name, "")
         cases = skipped_cases(output)
-        if verdict == "Skipped" or (verdict == "Passed" and nothing_ran(output)):
+        if verdict == "Passed" and nothing_ran(output):
+            verdict = "Skipped" if cases else "it has no case"
+        if verdict == "Skipped":
             results.skipped.append(f"{name}: {cases[0][1] if cases else last_line(output)}")
             continue
         if verdict == "Passed":
@@ -67,6 +73,7 @@ def read(printed: str, last_test_log: str) -> Results:
         results.over_goal += [f"{name}, {case}: {outage}" for case, outage in OVER_GOAL.findall(output)]
         results.skipped_cases += [f"{name}, {' '.join(what.split())}: {why}" for word, what, why in VERSION_VERDICT.findall(output) if word == "skipped"]
     if not outputs:
+        results.skipped_cases += [f"{what}: {why}" for what, why in LEFT_OUT.findall(printed)]
         for word, what, why in VERSION_VERDICT.findall(printed):
             what = " ".join(what.split())
             {"ok": results.passed, "FAILED": results.failed, "skipped": results.skipped}[word].append(f"{what}: {why}" if why else what)

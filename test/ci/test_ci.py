@@ -32,6 +32,8 @@ class Refusing(unittest.TestCase):
     @classmethod
     def setUpClass(cls): raise unittest.SkipTest("needs root")
     def test_a(self): pass
+class Misspelt(unittest.TestCase):
+    def tset_a(self): pass
 class Hanging(unittest.TestCase):
     def test_a(self): time.sleep(600)
 unittest.main()
@@ -79,6 +81,26 @@ class Runner(Scratch):
     def test_skipped_cases_of_googletest(self):
         output = "[ RUN      ] A.Runs\n[       OK ] A.Runs (0 ms)\n[ RUN      ] A.Not\na.cc:1: Skipped\nneeds root\n[  SKIPPED ] A.Not (0 ms)\n[  SKIPPED ] A.Not\n"
         self.assertEqual(run.results.skipped_cases(output), [("A.Not", "needs root")])
+
+    def test_a_suite_without_a_case_fails(self):
+        status, out = self.through_ctest("Some", "Misspelt")
+        self.assertEqual(status, 1)
+        self.assertIn("Misspelt (it has no case)", out)
+
+    def test_cases_that_googletest_was_told_to_leave_out(self):
+        output = "Note: Google Test filter = A.*\n[ DISABLED ] A.DISABLED_Not\n[  PASSED  ] 1 test.\n\n  YOU HAVE 2 DISABLED TESTS\n"
+        self.assertEqual(run.results.skipped_cases(output), [("A.DISABLED_Not", "it is marked DISABLED_"), ("a case", "it is marked DISABLED_"),
+                                                             ("the other cases", "Google Test filter = A.*")])
+
+    def test_a_misspelt_version_fails(self):
+        # Without micromamba nothing can be fetched, so a right version is skipped.
+        def report(version):
+            [part] = parts.choose([f"postgresql={version}:backup"])[1:]
+            return self.report(parts.Part("a", "", 100, (("env", "PATH=/nowhere", f"MAINSTAY_CACHE={self.folder}", *part.commands[0]),)))
+        self.assertIn("0 passed, 0 failed, 1 skipped", report(18)[1])
+        status, out = report(81)
+        self.assertEqual(status, 1)
+        self.assertIn("the supported versions are 13, ", out)
 
     def test_pods_name_the_clients_left_out_and_the_outages_over_their_goal(self):
         (self.folder / "pods.py").write_text(PODS.format(root=parts.ROOT))
@@ -197,6 +219,62 @@ class Commits(Scratch):
         self.commit(a='// A.\n#include "a.h"\n#include "b.h"\nint a;\n')
         self.commit(a='// A.\n#include "a.h"\nint a;\n')
         self.assertEqual(clang_tidy.changed_lines("HEAD~1", self.folder), {"a.cc": [[1, 1]]})
+
+    def test_clang_tidy_sees_every_kind_of_header_and_names_what_it_cannot_see(self):
+        sources = [{"file": str(parts.ROOT / name)} for name in ("lib/elector/kube_elector.cc", "test/unit/backup/transfers_test.cc")]
+        changed = {name: [[1, 2]] for name in ("include/mainstay/elector.h", "test/waits.h", "examples/worker/main.cc")}
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            seen = [line["name"] for entry in clang_tidy.only_changed(sources, changed, self.folder) for line in json.loads(entry["filter"])]
+        self.assertEqual(seen, ["include/mainstay/elector.h", "test/waits.h"])
+        [reported] = re.findall(r'^HeaderFilterRegex: "(.*)"', (parts.ROOT / ".clang-tidy").read_text(), re.M)
+        for name in seen:
+            self.assertRegex(f"/{name}", reported)
+        self.assertEqual(run.results.read(out.getvalue(), "").skipped_cases, ["clang-tidy on examples/worker/main.cc: it is not in this build"])
+
+
+class Script(Scratch):
+    """./dev in a checkout that has little else."""
+
+    def setUp(self):
+        super().setUp()
+        for name in ("dev", "setup.cfg"):
+            shutil.copy(parts.ROOT / name, self.folder)
+        (self.folder / "build" / "deps" / "prometheus-cpp").mkdir(parents=True)
+
+    def write(self, name, text):
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name).write_text(text)
+
+    def call(self, *command, **environment):
+        done = subprocess.run(command, env={"PATH": os.environ["PATH"], **environment}, capture_output=True, text=True, timeout=120, check=False)
+        return done.returncode, done.stdout + done.stderr
+
+    def test_the_demo_is_not_led_astray_by_a_link_a_proxy_or_another_database(self):
+        self.write("test/integration/demo.py", "import os, urllib.request as u\n"
+                   "print([bool(u.proxy_bypass(h)) for h in ('127.0.0.1:1', 'inside.test', 'outside.test')], os.environ.get('PGOPTIONS'))\n")
+        (self.folder / "bin").mkdir()
+        (self.folder / "bin" / "dev").symlink_to("../dev")
+        said = self.call(self.folder / "bin" / "dev", "demo", "--help", http_proxy="http://proxy.test", NO_PROXY="inside.test", PGOPTIONS="-c search_path=shop")
+        self.assertEqual(said, (0, "[True, True, False] None\n"))
+
+    def test_the_help_of_the_simulation_needs_no_build(self):
+        self.write("test/sim/main.cc", (parts.ROOT / "test" / "sim" / "main.cc").read_text())
+        status, out = self.call(self.folder / "dev", "sim", "--help")
+        self.assertEqual(status, 0, out)
+        self.assertRegex(out, r"(?s)^mainstay-sim: .*\n  --seed N .*\n  --json .*\n$")
+
+    def test_linters_find_scripts_by_name_or_by_first_line(self):
+        self.write("package/good.py", "")
+        self.call("git", "init", self.folder)
+        self.assertEqual(self.call(self.folder / "dev", "lint", "--scripts")[0], 0)
+        self.write("package/tool", "#!/usr/bin/python3\nimport os\n\n\ndef untyped(a):\n    pass\n")
+        self.write("package/part.sh", "cd $1\n")
+        self.write("package/other", "#!/bin/sh\ncd $1\n")
+        self.write("test/build/new.py", "import os\n")
+        status, out = self.call(self.folder / "dev", "lint", "--scripts")
+        self.assertEqual(status, 1)
+        for finding in ("package/tool:2:1: F401", "package/tool:5: error", "In package/part.sh", "In package/other", "test/build/new.py:1:1: F401"):
+            self.assertIn(finding, out)
 
 
 class BuildFolder(Scratch):

@@ -296,6 +296,8 @@ def main():
             try:
                 at = fetch(server, version)
             except NotHere as e:
+                if version not in server.versions:
+                    p.error(f"{name}={version}: {e}; the supported versions are {', '.join(server.versions)}")
                 tell_skipped(name, version, "all", e)
                 lacking = lacking or bool(only)
                 full, results = version, str(e)

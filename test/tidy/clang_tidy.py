@@ -35,7 +35,7 @@ def our_text(path, build, seen):
         return
     for name in INCLUDE.findall(seen[path]):
         name = name.decode(errors="replace")
-        for base in (ROOT, os.path.join(build, "proto"), os.path.dirname(path)):
+        for base in (ROOT, os.path.join(ROOT, "include"), os.path.join(build, "proto"), os.path.dirname(path)):
             if os.path.exists(os.path.join(base, name)):
                 our_text(os.path.join(base, name), build, seen)
                 break
@@ -128,7 +128,7 @@ def only_changed(entries, changed, build):
             out.append({**entry, "filter": json.dumps([{"name": name, "lines": changed[name]} for name in sorted(names)])})
             unseen -= names
     for name in sorted(unseen):
-        print(f"clang-tidy: skipped {name}, which is not in this build")
+        print(f"left out: clang-tidy on {name}: it is not in this build")
     return out
 
 
