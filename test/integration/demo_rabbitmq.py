@@ -130,6 +130,8 @@ def tour(agents, load, o):
         account = load.finish()
     out()
     out(f"{account['confirmed']} messages confirmed, {account['lost_count']} lost, {account['doubled']} delivered twice; never two clusters.")
+    if account["stalls"]:
+        out(f"A queue stopped delivering while the others went on, and the consumer subscribed anew: {account['stalls']} time(s).")
     return 1 if failed or account["lost_count"] else 0
 
 

@@ -24,7 +24,7 @@ KEEP = {"rdb": {}, "aof": {"save": "", "appendonly": "yes"}, "none": {"save": ""
 def parse(argv):
     p = argparse.ArgumentParser(prog="./dev demo redis", description=__doc__.split("\n\n", 1)[1],
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--tour", action="store_true", help="crash, hang, agent freeze, node death, switchover, return; then exit")
+    p.add_argument("--tour", action="store_true", help="hang, crash, agent freeze, node death, switchover, return; then exit")
     p.add_argument("--json", metavar="FILE", help="with --tour: write the results as a JSON array")
     p.add_argument("--members", type=int, default=3, metavar="N", help="1 to 7 (default 3)")
     p.add_argument("--profile", choices=("default", "fast"), default="default", help="timing: lease of 8 s or of 2.2 s")

@@ -6,7 +6,8 @@
 
 The publisher sends persistent messages, one by one, and counts a message only when the broker confirmed it. After an error, a nack or a silence it
 opens a new connection to the next node. The consumer acknowledges by hand. At the end the queues are emptied; a message is lost when it
-was confirmed and never came.
+was confirmed and never came. If one queue stops delivering while the others go on, the consumer subscribes anew and counts that as a stall:
+what waits in the queue is not lost (after a change of its leader, acknowledgements can go missing: rabbitmq-server issue 15473).
 """
 import json
 import subprocess
@@ -17,6 +18,7 @@ import time
 import pika
 
 MAX_GAP = 10  # seconds an operation may take before the connection is given up
+OVERTAKEN = 100  # messages of other queues that must come before a silent one counts as stalled
 
 
 def connect(ports, i, name):
@@ -30,7 +32,7 @@ class Worker:
     def __init__(self, ports, queues):
         self.ports, self.queues = ports, queues
         self.confirmed, self.seen = {}, {}
-        self.gaps, self.errors = [], 0
+        self.gaps, self.errors, self.stalls = [], 0, 0
         self.at = None  # which of `ports` the publisher is connected to
         self.took, self.got_at = [], None  # between two messages that came
         self.stop = threading.Event()
@@ -87,17 +89,22 @@ class Worker:
                 c = connect(self.ports, i, "consumer")
                 ch = c.channel()
                 ch.basic_qos(prefetch_count=50)
+                last = dict.fromkeys(self.queues, (time.monotonic(), len(self.seen)))
 
                 def got(channel, method, _properties, body):
                     key, now = int(body), time.monotonic()
                     self.took.append(now - (self.got_at or now))
                     self.got_at = now
                     self.seen[key] = self.seen.get(key, 0) + 1
+                    last[method.routing_key] = now, len(self.seen)
                     channel.basic_ack(method.delivery_tag)
                 for q in self.queues:
                     ch.basic_consume(q, got)
                 while not self.drained.is_set():
                     c.process_data_events(0.2)
+                    if any(time.monotonic() - at > MAX_GAP and len(self.seen) - count > OVERTAKEN for at, count in last.values()):
+                        self.stalls += 1
+                        break
                 c.close()
             except Exception:  # pylint: disable=broad-except
                 i += 1
@@ -107,7 +114,7 @@ class Worker:
         # Copies in one step each: the other threads go on.
         confirmed, seen, gaps, took = list(self.confirmed), dict(self.seen), list(self.gaps), list(self.took)
         lost = sorted(set(confirmed) - set(seen))
-        return {"confirmed": len(confirmed), "lost": lost[:20], "lost_count": len(lost), "errors": self.errors,
+        return {"confirmed": len(confirmed), "lost": lost[:20], "lost_count": len(lost), "errors": self.errors, "stalls": self.stalls,
                 "doubled": sum(1 for n in seen.values() if n > 1), "longest_gap": round(max(gaps, default=0), 2),
                 "consumer_gap": round(max(took, default=0), 2), "publisher_at": self.at}
 
@@ -144,7 +151,8 @@ class Load:
         """`where`: PID of a process in whose network the clients are."""
         there = ["/usr/bin/nsenter", f"--net=/proc/{where}/ns/net", "--"] if where else []
         self.p = subprocess.Popen([*there, "/usr/bin/setpriv", "--pdeathsig", "KILL", "--", "/usr/bin/python3", __file__,
-                                   json.dumps({"ports": ports, "queues": queues})], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+                                   json.dumps({"ports": ports, "queues": queues})], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                                  start_new_session=True)  # Ctrl-C is for its owner, with whom it ends
         if self.p.stdout.readline().strip() != "ready":
             raise AssertionError("the load did not start")
 

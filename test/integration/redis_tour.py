@@ -24,13 +24,14 @@ class RedisTour(Tour):
         self.prober = prober
 
     def steps(self):
-        out = [("crash", "kill -9 of the primary's redis-server", self.crash),
-               ("hang", "SIGSTOP of the primary's redis-server until another one is primary, then SIGCONT", self.hang),
+        # The hang comes first: just after another primary has failed, a hung one is killed only after eight leases.
+        out = [("hang", "SIGSTOP of the primary's redis-server until another one is primary, then SIGCONT", self.hang),
+               ("crash", "kill -9 of the primary's redis-server", self.crash),
                ("agent_freeze", "SIGSTOP of the primary's agent until it is fenced and replaced, then SIGCONT", self.agent_freeze),
                ("node_death", "agent, shim and server of the primary killed at once", self.node_death),
                ("switchover", "planned switchover", self.switchover),
                ("return", "the dead node comes back", self.come_back)]
-        return out if len(self.c.members) > 1 else out[:1]
+        return out if len(self.c.members) > 1 else out[1:2]
 
     def step(self, name, run):
         c, load = self.c, self.load

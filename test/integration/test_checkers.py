@@ -7,8 +7,10 @@ import subprocess
 import sys
 import time
 import unittest
+from unittest import mock
 
 import procs
+import rabbit_load
 from workload import Ack, Load, compare, overlap_ms
 
 MS = 1_000_000
@@ -99,6 +101,39 @@ class Janitor(unittest.TestCase):
             time.sleep(0.05)
         self.assertFalse(os.path.exists(path))
         self.assertEqual([p for p in pids if procs.alive(int(p))], [])
+
+
+class Queues(unittest.TestCase):
+    def account(self, stuck):
+        """Two queues in turn, which have lost message 7. On the first connection, `stuck` delivers nothing."""
+        w, connections = rabbit_load.Worker([1], ["even", "odd"]), []
+        w.confirmed = {n: w.queues[n % 2] for n in range(1000)}
+        waiting = [n for n in w.confirmed if n != 7]
+
+        def connect(*_):
+            c, silent = mock.Mock(), None if connections else stuck
+            connections.append(c)
+
+            def deliver(_):
+                n = next((n for n in waiting if w.confirmed[n] != silent), None)
+                if n is None:
+                    return w.drained.set()
+                waiting.remove(n)
+                return c.channel().basic_consume.call_args.args[1](c, mock.Mock(routing_key=w.confirmed[n]), None, str(n))
+            c.process_data_events = deliver
+            return c
+        with mock.patch.multiple(rabbit_load, connect=connect, MAX_GAP=0):
+            w.consume()
+        return w.account()
+
+    def test_what_waits_in_a_stalled_queue_is_not_lost(self):
+        account = self.account("odd")
+        self.assertEqual(account["lost"], [7])
+        self.assertGreater(account["stalls"], 0)
+
+    def test_a_lost_message_is_no_stall(self):
+        account = self.account(None)
+        self.assertEqual((account["lost"], account["stalls"]), ([7], 0))
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import test_demo
 
 class DemoRedis(test_demo.Demo):
     PROGRAM = os.path.join(test_demo.HERE, "demo_redis.py")
-    STEPS = ["crash", "hang", "agent_freeze", "node_death", "switchover", "return"]
+    STEPS = ["hang", "crash", "agent_freeze", "node_death", "switchover", "return"]
     CONNECT = "redis-cli --user"
 
 
