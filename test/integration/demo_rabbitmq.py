@@ -127,7 +127,7 @@ def tour(agents, load, o):
                 f.write("\n")
             os.rename(o.json + ".new", o.json)
     with Progress("emptying the queues"):
-        account = load.finish()
+        account = load.finish(allow_stalls=True)
     out()
     out(f"{account['confirmed']} messages confirmed, {account['lost_count']} lost, {account['doubled']} delivered twice; never two clusters.")
     if account["stalls"]:

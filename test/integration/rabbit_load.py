@@ -168,9 +168,12 @@ class Load:
         """The longest gap of later accounts begins here."""
         self.ask("mark")
 
-    def finish(self):
+    def finish(self, allow_stalls=False):
+        """A stall is a failure of its own: a consumer that does not subscribe anew would still be waiting."""
         out = self.ask("finish")
         self.close()
+        if out["stalls"] and not allow_stalls:
+            raise AssertionError(f"a queue stopped delivering until the consumer subscribed anew: {out}")
         return out
 
     def close(self):

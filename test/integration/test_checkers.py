@@ -131,6 +131,11 @@ class Queues(unittest.TestCase):
         self.assertEqual(account["lost"], [7])
         self.assertGreater(account["stalls"], 0)
 
+    def test_a_stall_fails_a_suite(self):
+        load = mock.Mock(ask=lambda _: self.account("odd"))
+        self.assertRaisesRegex(AssertionError, "stopped delivering", rabbit_load.Load.finish, load)
+        self.assertEqual(rabbit_load.Load.finish(load, allow_stalls=True)["lost"], [7])
+
     def test_a_lost_message_is_no_stall(self):
         account = self.account(None)
         self.assertEqual((account["lost"], account["stalls"]), ([7], 0))
