@@ -184,8 +184,7 @@ TEST(Basics, CleanStopTellsTheExactEnd) {
     stops.push_back(Ms(BootClock().Now() - t));
     ASSERT_OK(end);
     EXPECT_TRUE(end->complete);
-    std::this_thread::sleep_for(milliseconds(100));
-    EXPECT_EQ(b.Probe().offset, end->offset);
+    EXPECT_EQ(b.ProbeUntil([&](const auto& r) { return r.offset >= end->offset; }).offset, end->offset);
     EXPECT_EQ(a.Probe().state, DbState::kStopped);
     const auto again = a.engine->Reopen(c.Op(EngineOp::kReopen, 1, {"b"}, 1), In(seconds(10)));
     ASSERT_TRUE(again.ok()) << again.status() << a.LogTail();

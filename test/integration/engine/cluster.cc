@@ -22,6 +22,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "test/integration/port_book.h"
+#include "test/waits.h"
 
 namespace mainstay::engine::postgres {
 
@@ -130,6 +131,17 @@ election::Member Node::AsMember() {
   m.db_address = options.db_address;
   m.data_nonce = Probe().data_nonce;
   return m;
+}
+
+void Node::CatchUp(Node& primary) {
+  SqlUntil("SELECT pg_last_wal_receive_lsn() >= '" + primary.Sql("SELECT pg_current_wal_flush_lsn()") + "'",
+           "t");
+}
+
+void Node::SqlUntil(const std::string& sql, const std::string& value) {
+  std::string last;
+  EXPECT_TRUE(Eventually([&] { return (last = Sql(sql)) == value; }))
+      << name << ": " << sql << " answers '" << last << "', not '" << value << "'";
 }
 
 void Node::Arm(election::Epoch epoch) { EXPECT_OK(shim->Arm(In(seconds(500)), epoch, In(seconds(1)))); }

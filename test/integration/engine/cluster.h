@@ -66,6 +66,10 @@ class Node {
                   << LogTail();
     return r;
   }
+  // Until this standby has received all that `primary` has flushed by now.
+  void CatchUp(Node& primary);
+  // Until the statement answers `value`, or 20 s.
+  void SqlUntil(const std::string& sql, const std::string& value);
   void Arm(election::Epoch epoch);
   std::string LogTail();
   // One statement as the superuser over the unix socket, in

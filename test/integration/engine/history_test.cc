@@ -70,7 +70,7 @@ TEST(History, TwoLeadersWithTheSameTimelineNumber) {
     for (Node* n : {first, second}) n->ProbeUntil([&](const auto& p) { return p.offset >= end; });
     ASSERT_OK(second->engine->Freeze(c.MemoryOf(epoch + 1), In(seconds(5))));
     if (r.apart) leader->Sql("CREATE TABLE only_first_" + std::to_string(epoch) + " (i int)");
-    if (r.apart) std::this_thread::sleep_for(milliseconds(300));
+    if (r.apart) first->CatchUp(*leader);
     ASSERT_OK(first->engine->Freeze(c.MemoryOf(epoch + 1), In(seconds(5))));
     ASSERT_OK(leader->engine->Kill(In(seconds(5))));
     Lead(c, *first, epoch + 1);

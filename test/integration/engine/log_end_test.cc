@@ -33,7 +33,7 @@ TEST(LogEnd, WhatIsOnDiskCountsBeforeItIsReplayed) {
   std::ofstream(b.options.data_dir + "/delay.conf") << "recovery_min_apply_delay = '1h'\n";
   std::ofstream(b.options.data_dir + "/postgresql.conf", std::ios::app) << "\ninclude 'delay.conf'\n";
   b.Sql("SELECT pg_reload_conf()");
-  std::this_thread::sleep_for(milliseconds(200));
+  b.SqlUntil("SHOW recovery_min_apply_delay", "1h");
   for (int i = 0; i < 20; ++i)
     a.Sql("INSERT INTO t SELECT generate_series(" + std::to_string(i * 1000) + ", " +
           std::to_string(i * 1000 + 999) + ")");
@@ -69,7 +69,9 @@ TEST(LogEnd, IsWhereReplayEnds) {
     load.Stop();
     const auto frozen = b.engine->Freeze(c.MemoryOf(round + 2), In(seconds(20)));
     ASSERT_TRUE(frozen.ok()) << frozen.status() << b.LogTail();
-    std::string replayed, before;
+    b.SqlUntil("SELECT pg_wal_lsn_diff(pg_last_wal_replay_lsn(), '0/0') >= " + std::to_string(frozen->offset),
+               "t");
+    std::string replayed, before;  // nothing more may follow
     do {
       before = replayed;
       std::this_thread::sleep_for(milliseconds(300));
@@ -89,7 +91,8 @@ TEST(LogEnd, APauseOfReplayEndsWithAFreeze) {
   Node &a = c[0], &b = c[1];
   b.Sql("SELECT pg_wal_replay_pause()");
   a.Sql("INSERT INTO t SELECT generate_series(1, 1000)");
-  std::this_thread::sleep_for(milliseconds(1500));
+  b.CatchUp(a);
+  b.SqlUntil("SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'", "RecoveryPause");
   const auto frozen = b.engine->Freeze(c.MemoryOf(2), In(seconds(5)));
   ASSERT_TRUE(frozen.ok()) << frozen.status() << b.LogTail();
   a.Sql("INSERT INTO t SELECT generate_series(2001, 3000)");

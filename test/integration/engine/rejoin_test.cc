@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "lib/base/file.h"
+#include "test/waits.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -22,7 +23,7 @@ TEST(Rejoin, DivergedOldPrimaryIsRewound) {
   Node &a = c[0], &b = c[1];
   a.Sql("INSERT INTO t SELECT generate_series(1, 1000)");
   // b is frozen, a goes on alone: its tail is lost to the cluster.
-  std::this_thread::sleep_for(milliseconds(100));
+  b.CatchUp(a);
   ASSERT_OK(b.engine->Freeze(c.MemoryOf(2), In(seconds(2))));
   a.Sql("INSERT INTO t SELECT generate_series(2001, 5000)");
   a.Sql("CREATE TABLE lost (i int)");
@@ -164,17 +165,18 @@ TEST(Rejoin, CloneIsCancelledAndThenDone) {
   slow.clone_rate_bytes = 1 << 20;
   ASSERT_OK(b.engine->Configure(slow));
   ASSERT_OK(b.engine->Reload(In(seconds(1))));
+  MonoTime cancelled;
   std::thread canceller([&] {
-    std::this_thread::sleep_for(milliseconds(1500));
-    EXPECT_NE(b.engine->LastDetails().activity.find("cloning from a"), std::string::npos)
+    // The progress follows the colon: the copy is under way.
+    EXPECT_TRUE(Eventually([&] { return b.engine->LastDetails().activity.starts_with("cloning from a: "); }))
         << b.engine->LastDetails().activity;
+    cancelled = BootClock().Now();
     b.engine->Cancel();
   });
-  const MonoTime t = BootClock().Now();
   const absl::Status status = b.engine->Follow(a.AsMember(), 1, c.cluster_id, In(seconds(60)));
   canceller.join();
   EXPECT_TRUE(absl::IsCancelled(status)) << status;
-  EXPECT_LT(BootClock().Now() - t, seconds(5));
+  EXPECT_LT(BootClock().Now() - cancelled, milliseconds(3500));
   EXPECT_TRUE(b.Probe().empty);
   ASSERT_OK(b.engine->Configure(b.options.settings));
   ASSERT_OK(b.engine->Reload(In(seconds(1))));

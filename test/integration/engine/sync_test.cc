@@ -1,5 +1,6 @@
 // Who acknowledges: the proof that a change is in force everywhere, under load.
 #include "test/integration/engine/cluster.h"
+#include "test/waits.h"
 
 #include <gmock/gmock.h>
 #include <signal.h>
@@ -41,11 +42,10 @@ TEST(Sync, NobodyAcknowledgesUnderOldNamesAfterSetSync) {
   EXPECT_NE(a.TrySql("INSERT INTO t VALUES (-1)", milliseconds(500)), "");
   // Down to nobody releases who waits.
   Load waiting(&a, 100000);
-  std::this_thread::sleep_for(milliseconds(300));
+  a.SqlUntil("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%$1%'", "1");
   EXPECT_EQ(waiting.count(), 0);
   ASSERT_OK(a.engine->SetSync(c.Op(EngineOp::kSetSync, 1, {}, 0), In(seconds(2))));
-  std::this_thread::sleep_for(milliseconds(300));
-  EXPECT_GT(waiting.count(), 0);
+  EXPECT_TRUE(Eventually([&] { return waiting.count() > 0; }));
 }
 
 // A walsender that is stopped cannot have read the new names: SetSync must not say that it has. The naive way
@@ -103,10 +103,9 @@ TEST(Sync, StrangersAndOldEpochsDoNotCount) {
     return;
   }
   a.Sql("SELECT pg_reload_conf()");
-  std::this_thread::sleep_for(milliseconds(50));
+  a.SqlUntil("SHOW synchronous_standby_names", "");
   a.Probe();
-  std::this_thread::sleep_for(milliseconds(50));
-  EXPECT_NE(a.Sql("SHOW synchronous_standby_names"), "");
+  a.SqlUntil("SELECT current_setting('synchronous_standby_names') <> ''", "t");
 }
 
 }  // namespace

@@ -109,7 +109,10 @@ class FakeBroker::Session {
   }
 
   void Pushes() {
-    if (broker_.cancel_.exchange(false)) Call(channel_, Method(60, 30), Out().Short("ctag").U8(0));
+    if (broker_.cancel_.exchange(false)) {
+      Call(channel_, Method(60, 30), Out().Short("ctag").U8(0));
+      ++broker_.cancels_;
+    }
     if (broker_.release_ && !body_.empty() && silent_) {
       silent_ = false;
       Confirm();

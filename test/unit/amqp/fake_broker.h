@@ -51,6 +51,7 @@ class FakeBroker {
   int publishes() const { return publishes_; }
   int acks() const { return acks_; }
   int queues() const { return queues_; }
+  int cancels() const { return cancels_; }
   int close_oks() const { return close_oks_; }
   bool saw_password() const { return saw_password_; }
   bool claimed_blocked() const { return claimed_blocked_; }
@@ -63,7 +64,7 @@ class FakeBroker {
   uint16_t port_ = 0;
   std::atomic<Mode> mode_{Mode::kWell};
   std::atomic<bool> stop_{false}, unblock_{false}, release_{false}, cancel_{false};
-  std::atomic<int> connections_{0}, publishes_{0}, acks_{0}, queues_{0}, close_oks_{0};
+  std::atomic<int> connections_{0}, publishes_{0}, acks_{0}, queues_{0}, cancels_{0}, close_oks_{0};
   std::atomic<bool> saw_password_{false}, claimed_blocked_{false};
   std::list<std::thread> sessions_;
   std::thread accept_;

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "test/unit/amqp/fake_broker.h"
+#include "test/waits.h"
 
 namespace mainstay::amqp {
 namespace {
@@ -212,7 +213,7 @@ TEST(AmqpProbe, ADeletedQueueIsDeclaredAgain) {
   Probe probe(Options(broker));
   EXPECT_TRUE(probe.Check(In(seconds(20))).ok());
   broker.Cancel();
-  std::this_thread::sleep_for(milliseconds(200));
+  ASSERT_TRUE(Eventually([&] { return broker.cancels() == 1; }));
   const Result r = probe.Check(In(seconds(20)));
   EXPECT_TRUE(r.ok()) << r.trouble.text;
   EXPECT_EQ(broker.queues(), 2);

@@ -305,15 +305,10 @@ TEST(ErlangClient, AConnectionThatEndsBeforeTheAnswerIsUnknown) {
 }
 
 TEST(ErlangClient, AConnectionThatEndedBeforeTheCallIsNot) {
-  std::atomic<bool> ended{false};
-  FakeNode node(kName, "SECRET", [&](int fd) {
-    shutdown(fd, SHUT_RDWR);
-    ended = true;
-  });
+  FakeNode node(kName, "SECRET", [](int fd) { shutdown(fd, SHUT_RDWR); });
   Client client(To(node));
   ASSERT_TRUE(client.Connect().ok());
-  while (!ended) usleep(1000);
-  usleep(20'000);
+  ASSERT_TRUE(Eventually([&] { return node.closed() == 1; }));
   EXPECT_TRUE(absl::IsUnavailable(client.Call("a", "b", {}).status()));
 }
 
@@ -326,7 +321,7 @@ TEST(ErlangSession, ReconnectsWhenTheNodeWasRestarted) {
   for (int i = 0; i < 3; ++i) {
     const auto answer = session.Call("a", "b", {});
     ASSERT_TRUE(answer.ok()) << answer.status();
-    usleep(50'000);  // the end of the connection is on its way
+    ASSERT_TRUE(Eventually([&] { return node.closed() > i; }));
   }
   EXPECT_EQ(node.accepted(), 3);
 }

@@ -86,6 +86,7 @@ void FakeNode::Run(const std::string& name, const std::string& cookie,
     } else {
       close(fd);
     }
+    ++closed_;
   }
 }
 

@@ -31,6 +31,7 @@ class FakeNode {
   ~FakeNode();
   uint16_t port() const { return port_; }
   int accepted() const { return accepted_; }
+  int closed() const { return closed_; }
 
  private:
   void Run(const std::string& name, const std::string& cookie, const std::function<void(int fd)>& serve,
@@ -38,7 +39,7 @@ class FakeNode {
   int listener_ = -1;
   uint16_t port_ = 0;
   std::atomic<bool> ends_{false};
-  std::atomic<int> accepted_{0};
+  std::atomic<int> accepted_{0}, closed_{0};
   std::thread thread_;
 };
 

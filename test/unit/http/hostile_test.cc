@@ -130,9 +130,11 @@ TEST(Hostile, AnswersThatNobodyReadsAreBounded) {
   options.max_pending_bytes = 8 << 20;
   options.max_answer_bytes = 4 << 20;
   options.write_deadline = seconds(2);
+  std::atomic<int> answered{0};
   Running server(
-      [](const Request& r, const Reply& reply) {
+      [&answered](const Request& r, const Reply& reply) {
         reply({.status = 200, .body = std::string(r.path == "/big" ? 4 << 20 : 5, 'x')});
+        ++answered;
       },
       options);
   std::vector<UniqueFd> lazy;
@@ -142,7 +144,7 @@ TEST(Hostile, AnswersThatNobodyReadsAreBounded) {
     setsockopt(lazy.back().get(), SOL_SOCKET, SO_RCVBUF, &small, sizeof small);
     Send(lazy.back(), "GET /big HTTP/1.1\r\n" + kClose + "\r\n");
   }
-  std::this_thread::sleep_for(milliseconds(300));
+  ASSERT_TRUE(Eventually([&] { return answered == 40; }));
   if (kResidentIsOurs) {
     EXPECT_LT(ResidentKb(), 120 * 1024);
   }

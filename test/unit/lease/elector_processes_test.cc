@@ -138,14 +138,13 @@ TEST_F(ElectorProcesses, AFrozenLeaderDoesNotActWhenItThaws) {
   // Who is stopped in the middle of a change holds the directory's flock and keeps everybody out until it
   // thaws: safe, but then nobody takes over. That moment is short; it is not hit three times in a row.
   for (int i = 0; i < 3 && second.name.empty(); ++i) {
-    first = i == 0 ? WaitAbove(0, 10s) : Acts().back();
+    first = WaitAbove(first.epoch, 10s);
     ASSERT_NE(first.name, "");
     std::this_thread::sleep_for(200ms);
     kill(pids_[first.name], SIGSTOP);
     second = WaitAbove(first.epoch, 10s);
     if (!second.name.empty()) break;
     kill(pids_[first.name], SIGCONT);
-    std::this_thread::sleep_for(3s);  // somebody leads again
   }
   ASSERT_NE(second.name, "");
   EXPECT_NE(second.name, first.name);

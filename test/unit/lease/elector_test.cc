@@ -139,6 +139,13 @@ class ElectorTest : public ::testing::Test {
     }
     return nullptr;
   }
+  // 0: nobody may act.
+  int64_t ActingEpoch() const {
+    for (const auto& m : members_) {
+      if (const Permission p = m->elector->CurrentPermission(); p.MayAct()) return p.epoch();
+    }
+    return 0;
+  }
   std::string dir_;
   std::vector<std::unique_ptr<Member>> members_;
   std::atomic<bool> done_{false}, running_{false};
@@ -185,6 +192,7 @@ TEST_F(ElectorTest, StopHandsOverAtOnceUnderAHigherEpoch) {
   const Duration took = BootClock().Now() - begin;
   printf("[          ] handover took %.0f ms\n", static_cast<double>(took.count()) / 1e6);
   EXPECT_LT(took, 4s) << "a released lock need not run out";
+  ASSERT_TRUE(Eventually([&] { return next->last_epoch != 0; }));  // on_started comes after MayAct
   EXPECT_GT(next->last_epoch, leader->last_epoch);
 }
 
@@ -213,16 +221,13 @@ TEST_F(ElectorTest, ALeaderThatCannotReachTheStoreStopsBeforeTheNextStarts) {
 
 TEST_F(ElectorTest, DeletionOfTheLockNeverMakesTwo) {
   StartAll();
-  ASSERT_NE(WaitLeader(5s), nullptr);
   int64_t epoch = 0;
+  ASSERT_TRUE(Eventually([&] { return (epoch = ActingEpoch()) > 0; }, 5s));
   for (int i = 0; i < 4; ++i) {
     unlink((dir_ + "/lock.json").c_str());
-    std::this_thread::sleep_for(400ms);
-    Member* leader = WaitLeader(5s);
-    ASSERT_NE(leader, nullptr);
-    const int64_t now = leader->elector->CurrentPermission().epoch();
-    EXPECT_GT(now, epoch) << "the epoch must rise over a deletion";
-    epoch = now;
+    const int64_t before = epoch;
+    ASSERT_TRUE(Eventually([&] { return (epoch = ActingEpoch()) > before; }, 5s))
+        << "the epoch must rise over a deletion";
   }
 }
 

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "lib/metrics/scraper.h"
+#include "test/waits.h"
 
 namespace mainstay::metrics {
 namespace {
@@ -221,8 +222,7 @@ TEST(Scraper, AThreadThatNeverReturnsIsLeftBehind) {
   EXPECT_FALSE(scraper->Stop(milliseconds(20)));
   scraper.reset();
   gate->set_value();  // it ends on its own
-  for (int wait = 0; wait < 1000 && slow.use_count() > 1; ++wait)
-    std::this_thread::sleep_for(milliseconds(5));
+  EXPECT_TRUE(Eventually([&] { return slow.use_count() == 1; }));
 }
 
 }  // namespace
