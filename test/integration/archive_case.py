@@ -30,6 +30,10 @@ class ArchivingMember(Member):
     def archive_argv(self, *args):
         return as_user(self.cluster.user) + [os.path.join(self.cluster.bin, "mainstay"), *args, "--config", self.config_file]
 
+    def now(self):
+        """By its server's clock, as --time takes it."""
+        return self.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
+
     def backup_ids(self):
         """Of all that is listed under its cluster's name."""
         return {b["backup"] for a in json.loads(self.archive("backup", "list", "-o", "json").stdout)["archives"] for b in a["backups"]}
@@ -127,7 +131,7 @@ class ArchivingCluster(Cluster):
         """The present time, once it can be restored."""
         primary = self.wait_primary()
         time.sleep(1)  # behind the second in which a backup ended
-        now = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
+        now = primary.now()
         self.await_restorable(now, timeout)
         return now
 

@@ -94,9 +94,7 @@ class Faults(Archive):
         primary = self.c.primary()
         primary.sql("CREATE TABLE moment AS SELECT 'before' AS side")
         before = set(primary.sql(IDS))
-        time.sleep(0.1)
-        when = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-        time.sleep(0.1)
+        when = primary.now()
         primary.sql("INSERT INTO moment VALUES ('after')")
         return when, before
 
@@ -315,9 +313,7 @@ class Cap(Archive):
         primary = self.c.primary()
         self.await_backups([1])
         primary.sql("CREATE TABLE beyond AS SELECT 1 AS n")
-        time.sleep(1.5)
-        before = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-        self.c.await_restorable(before)
+        before = self.c.restorable_now()
         self.c.await_archived()
         slot = primary.superuser("SELECT slot_name FROM pg_replication_slots WHERE slot_name LIKE 'mainstay_archive%'")
         self.storage(**AWAY)

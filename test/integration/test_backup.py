@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import subprocess
-import time
 
 import procs
 from archive_case import PRIVATE, PUBLIC, ArchivingCluster, RestoredServer, as_user, restore_by_hand
@@ -26,18 +25,13 @@ class Backup(ClusterCase):
         say(out.stdout.strip())
         return RestoredServer(self.c, target)
 
-    def now(self):
-        return self.c.primary().superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-
     def test_any_second(self):
         """The second before a DROP TABLE, while writers go on; then the newest state."""
         load, primary = self.start_load(), self.c.primary()
         primary.sql("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
         say(self.standby().archive("backup").stdout.strip())
         primary.sql("INSERT INTO orders SELECT generate_series(1001, 1500)")
-        time.sleep(1.5)
-        before = self.now()
-        time.sleep(0.2)
+        before = primary.now()
         primary.sql("DROP TABLE orders")
         self.c.wait_writes(load, 500)
         self.finish(load)

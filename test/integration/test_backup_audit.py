@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """Every event of backups that docs/AUDIT.md lists is written by real agents, and fits the schema."""
-import time
 
 from archive_case import ArchivingCluster
 from audit_case import BACKUP_ACTIONS, Page, audit_lines
@@ -29,7 +28,7 @@ class Events(CoordinatorCase):
         self.written("archive.store", "completed")
         self.c.ask("backup")
         then = self.c.restorable_now()
-        time.sleep(3)
+        self.c.restorable_now()  # another second for the drill to choose
         primary.archive("backup", "drill", "--in", self.c.folder("drill"))
         self.c.ask("backup")  # after which the agent reads the drill's result
         self.written("backup.drill", "completed")

@@ -39,9 +39,6 @@ class Backups(CoordinatorCase):
             return any((a["restorable_to"] or "").replace("T", " ") > wanted for a in listed["archives"])
         self.c.wait("the archive has that time", there, BOUND)
 
-    def now(self):
-        return self.c.primary().superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-
     def a_mistake(self):
         """A backup, 1500 rows, and the time when they were there; then they are gone."""
         primary = self.c.primary()
@@ -49,11 +46,9 @@ class Backups(CoordinatorCase):
         primary.sql("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
         say(self.c.ask("backup").stdout)
         primary.sql("INSERT INTO orders SELECT generate_series(1001, 1500)")
-        time.sleep(1.5)
-        before = self.now()
-        time.sleep(1.5)
+        before = self.c.restorable_now(BOUND)
         primary.sql("DROP TABLE orders")
-        self.archived(self.now())
+        self.archived(primary.now())
         return before
 
     def test_a_backup_and_the_list(self):
@@ -170,7 +165,7 @@ class Backups(CoordinatorCase):
         self.assertIn("it requires the role operator", out.stderr)
         out = ask("operator-olga", "backup")
         self.assertEqual(out.returncode, 0, out.stderr)
-        before = self.now()
+        before = self.c.primary().now()
         self.c.wait("that time is archived", lambda: ask("admin-ann", "restore", "--in-place", "--time", before, "--dry-run").returncode == 0, BOUND)
         out = ask("operator-olga", "restore", "--in-place", "--time", before, "--yes")
         self.assertEqual(out.returncode, 3, out.stderr)

@@ -5,7 +5,6 @@ import json
 import os
 import subprocess
 import tarfile
-import time
 
 from archive_case import ArchivingCluster, as_user, s3_server
 from base import BOUND, ClusterCase, main, say
@@ -105,11 +104,11 @@ class Found(Drills):
     def test_damaged(self):
         """A flipped bit in a part of the backup, in its manifest, and in the WAL after it."""
         self.filled("--full")  # from 17 on it could be an incremental one, whose manifest no restore needs
-        self.primary.superuser("SELECT pg_switch_wal()")
+        segment = self.primary.superuser("SELECT pg_walfile_name(pg_switch_wal())")
         switched = self.primary.superuser("SELECT clock_timestamp()")
         self.c.wait("a time after that file", lambda: self.primary.superuser(f"SELECT '{self.later()}'::timestamptz > '{switched}'::timestamptz") == "t", BOUND)
         objects = self.c.storage.storage.objects
-        time.sleep(1)
+        self.c.wait(f"{segment} is stored whole", lambda: any(segment in n and ".tail/" not in n for n in list(objects)), BOUND)
         newest = max(n for n in objects if "/base/" in n and n.endswith("/done.json")).rsplit("/", 1)[0]
         whole = {}
         for name in (newest + "/base-000001.tar.zst", newest + "/backup_manifest-000001.zst",

@@ -46,6 +46,13 @@ class FullPool(ClusterCase):
         except Failure:  # so full that even the superuser has to try again
             return False
 
+    @staticmethod
+    def unsent(member):
+        try:
+            return member.superuser("SELECT bool_and(sent_lsn < pg_current_wal_flush_lsn()) FROM pg_stat_replication") == "t"
+        except Failure:
+            return False
+
     def test_a_crashed_primary_returns(self):
         old = self.c.primary()
         old.sql("CREATE TABLE busy (i int)")
@@ -55,7 +62,7 @@ class FullPool(ClusterCase):
             threading.Thread(target=self.worker, daemon=True).start()
         self.c.wait("they have all connections", lambda: self.full(old), BOUND)
         os.kill(old.process("walsender"), signal.SIGSTOP)  # so that it has writes which the other one lacks: pg_rewind needs a connection, too
-        time.sleep(0.5)
+        self.c.wait("a write that it has not sent", lambda: self.unsent(old), BOUND)
         old.kill_all()
         new = self.c.wait("the other one leads", self.c.announced_primary, BOUND)
         self.c.wait("they have all connections again", lambda: self.full(new), BOUND)

@@ -7,7 +7,6 @@ import re
 import shutil
 import signal
 import subprocess
-import time
 import unittest
 
 from archive_case import PUBLIC, ArchivingCluster, RestoredServer, as_user, restore_by_hand
@@ -89,10 +88,8 @@ class IncrementalCase(ClusterCase):
                 for statement in VACUUMS:
                     primary.superuser(statement, "app")
             self.back_up(primary, *(["--full"] if number == 0 else []))
-            time.sleep(1.5)
-            now = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
+            now = self.c.restorable_now()
             seen.append((now, content(primary.sql, [t for t in TABLES if number or t != "made"])))
-            time.sleep(1.5)
         (full, nothing), (first, on_full), (second, on_first) = self.listed()[-3:]
         self.assertEqual((nothing, on_full, on_first), (None, full, first), self.listed())
         self.c.await_archived()

@@ -68,10 +68,7 @@ class DiskFull(Full):
             raise OSError(ctypes.get_errno(), "unshare")
         subprocess.run(["mount", "--make-rprivate", "/"], check=True)
 
-    def test_primary(self):
-        load, old = self.start_load(wait=1, pause=0.001), self.c.primary()
-        ballast = old.fill_disk()
-
+    def await_refusal(self, old):
         def misconf():
             try:
                 old.ask("SET", "big", "x" * 4096)
@@ -79,6 +76,11 @@ class DiskFull(Full):
             except RespError as e:
                 return "MISCONF" in str(e)
         self.c.wait("writes are refused", misconf, BOUND, 0.05)
+
+    def test_primary(self):
+        load, old = self.start_load(wait=1, pause=0.001), self.c.primary()
+        ballast = old.fill_disk()
+        self.await_refusal(old)
         self.c.wait("that is told", lambda: old.status()["database"]["verdict"] == "saturated", BOUND, 0.1)
         page = old.http("/metrics")[1]
         self.assertRegex(page, r"(?m)^redis_aof_last_write_status 0$")
@@ -93,7 +95,7 @@ class DiskFull(Full):
         """Another one leads; it comes back when there is room."""
         load, old = self.start_load(wait=1, pause=0.001), self.c.primary()
         ballast, since = old.fill_disk(), now_ns()
-        time.sleep(1)
+        self.await_refusal(old)
         old.kill_server()
         new = self.c.wait_primary(BOUND, other_than=old)
         self.assertTrue(load.wait_acked(since, 5, BOUND, new.name), self.c.describe())
@@ -117,7 +119,8 @@ class DiskFull(Full):
         """What an administrator does about it."""
         load, old = self.start_load(wait=1, pause=0.001), self.c.primary()
         ballast, since = old.fill_disk(), now_ns()
-        time.sleep(2)
+        self.await_refusal(old)
+        self.c.wait_probes([old], 8)
         self.switch_over(old)
         new = self.c.wait_primary(BOUND, other_than=old)
         self.assertTrue(load.wait_acked(since, 5, BOUND, new.name), self.c.describe())

@@ -1,9 +1,7 @@
 #!/usr/bin/python3
 """`mainstay restore --in-place`: a cluster's data go back to an earlier second, and the cluster goes on: docs/RESTORE.md."""
-import json
 import os
 import threading
-import time
 
 from archive_case import ArchivingCluster
 from base import BOUND, ClusterCase, main, say
@@ -13,9 +11,6 @@ class InPlace(ClusterCase):
     CLUSTER = ArchivingCluster
     OPTIONS = {"n": 3, "profile": "fast"}
 
-    def now(self):
-        return self.c.primary().superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
-
     def backed_up(self):
         """A cluster with a base backup, a table of 1500 rows, and the time at which it had them."""
         primary = self.c.primary()
@@ -23,17 +18,7 @@ class InPlace(ClusterCase):
         primary.sql("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
         say(primary.archive("backup").stdout.strip())
         primary.sql("INSERT INTO orders SELECT generate_series(1001, 1500)")
-        time.sleep(1.5)
-        before = self.now()
-        time.sleep(1.5)
-        return before
-
-    def archived_until(self, wanted):
-        """Until the archive has all of the time before `wanted`."""
-        def there():
-            listed = json.loads(self.c.primary().archive("backup", "list", "-o", "json").stdout)
-            return any((a["restorable_to"] or "").replace("T", " ") > wanted for a in listed["archives"])
-        self.c.wait("the archive has that time", there, BOUND)
+        return self.c.restorable_now(BOUND)
 
     def restore(self, before, *args, **options):
         out = self.c.primary().archive("restore", "--in-place", "--time", before, "--yes", *args, timeout=300, **options)
@@ -80,7 +65,6 @@ class InPlace(ClusterCase):
     def test_refusals(self):
         """What cannot be done changes nothing."""
         before = self.backed_up()
-        self.archived_until(before)
         primary = self.c.primary()
         standby = next(m for m in self.c.members if m is not primary)
         out = standby.archive("restore", "--in-place", "--time", before, "--yes", check=False)

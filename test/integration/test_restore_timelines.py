@@ -91,7 +91,7 @@ class Timelines(ClusterCase):
 
         # After a stop at a time, the newest state is that of the restore.
         self.c.restorable_now()
-        before = primary.superuser("SELECT to_char(clock_timestamp() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.MS') || 'Z'")
+        before = primary.now()
         primary.sql("DELETE FROM orders")
         self.c.restorable_now()
         primary.archive("restore", "--in-place", "--time", before, "--yes", timeout=300)
