@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """The PostgreSQL chart's alerts beside a real cluster: each fires for its fault, says why, and ends after its remedy."""
+import concurrent.futures
+import contextlib
 import os
 import signal
+import threading
 
 import psycopg2
 
@@ -10,6 +13,25 @@ from harness import Cluster, Failure, Session
 from primary_faults import Calm, Faults, PrimaryCase
 
 CONNECTIONS = 40
+
+
+@contextlib.contextmanager
+def all_connections_taken(member):
+    """Also those that become free later: standbys give up their sessions on a primary that runs short."""
+    done = threading.Event()
+
+    def take():
+        with contextlib.ExitStack() as sessions:
+            while not done.wait(0.1):
+                with contextlib.suppress(psycopg2.OperationalError):
+                    sessions.callback(Session(member.dsn(), 5.0).close)
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        taking = thread.submit(take)
+        try:
+            yield
+        finally:
+            done.set()
+            taking.result()
 
 
 class Postgresql(PrimaryCase):
@@ -93,20 +115,8 @@ class WithFaults(Faults, Postgresql):
         self.ends("MemberUnhealthy")
 
     def test_connections(self):
-        primary = self.c.wait_ready()
-        sessions = []
-
-        def refused():
-            try:
-                sessions.append(Session(primary.dsn(), 5.0))
-            except psycopg2.OperationalError:
-                return "New clients are refused" in self.status()[1]  # else the agent's own login had the last one
-            self.addCleanup(sessions[-1].close)
-            return False
-        self.wait("all connections are taken", refused)
-        self.fires("ConnectionsNearLimit", quoted="New clients are refused", runbook=True)
-        for session in sessions:
-            session.close()
+        with all_connections_taken(self.c.wait_ready()):
+            self.fires("ConnectionsNearLimit", quoted="New clients are refused", runbook=True)
         self.ends("ConnectionsNearLimit")
 
     def test_damaged_page(self):
