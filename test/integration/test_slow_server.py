@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Parts of PostgreSQL that take longer than `start_timeout` or `stop_timeout`: replay after a crash, and the users' archive_command."""
+"""Parts of PostgreSQL that take longer than `start_timeout` or `stop_timeout`: replay after a crash, a hung standby, and the users' archive_command."""
 import os
 import signal
 import time
@@ -61,6 +61,20 @@ class Pair(SlowCase):
         self.hold_replay(old)
         self.c.wait_ready(BOUND)
         self.assertEqual(os.stat(old.data_dir).st_ino, data, "it was cloned")
+
+
+class Hung(ClusterCase):
+    def test_a_standby_is_restarted(self):
+        load, standby = self.start_load(), self.c.primary()
+        standby.ctl("switchover")
+        primary = self.c.wait_ready(BOUND)
+        server, data = standby.postmaster_pid(), os.stat(standby.data_dir).st_ino
+        standby.pause_database()
+        self.c.wait("status says so", lambda: f"{standby.name}: The database is hung" in primary.ctl("status", check=False).stdout, BOUND, 0.5)
+        self.c.wait("another server runs", lambda: standby.postmaster_pid() not in (None, server), 150)
+        self.finish(load)
+        self.assertIs(self.c.primary(), primary)
+        self.assertEqual(os.stat(standby.data_dir).st_ino, data, "it was cloned")
 
 
 class Archive(ClusterCase):

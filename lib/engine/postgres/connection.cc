@@ -64,6 +64,10 @@ std::string StateInMessage(absl::string_view message) {
 
 }  // namespace
 
+bool GaveNoAnswer(const absl::Status& status) {
+  return SqlState(status).empty() && (absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status));
+}
+
 std::string SqlState(const absl::Status& status) {
   const auto payload = status.GetPayload(kStateUrl);
   return payload.has_value() ? std::string(*payload) : "";

@@ -31,6 +31,8 @@ namespace mainstay::engine::postgres {
 
 // The five characters of an SQL error; "" when `status` is not one.
 std::string SqlState(const absl::Status& status);
+// A timeout, or a connection that nothing accepted. A refusal by the server is an answer.
+bool GaveNoAnswer(const absl::Status& status);
 inline constexpr char kTooManyConnections[] = "53300";
 inline constexpr char kCannotConnectNow[] = "57P03";  // starting, stopping, or not accepting connections yet
 

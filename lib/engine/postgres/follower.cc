@@ -238,6 +238,9 @@ absl::Status Follower::Follow(const election::Member& leader, election::Epoch ep
     MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfRunning(deadline));
     return Clone(session.get(), target, facts, deadline);
   }
+  // Only now that the primary has answered: a restart takes this member out of a failover for a while.
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopIfHung(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(state, shim_.GetState(deadline));
   if (state.running()) {
     const absl::Status open = postmaster_.AwaitStandby(state.starts, deadline);
     if (absl::IsDeadlineExceeded(open) && postmaster_.StillStarting())

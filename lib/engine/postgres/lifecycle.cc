@@ -123,8 +123,14 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
   conf_.LoadRole();
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
   fence_guard_.Notice(state);
-  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, control_.InRecovery(deadline));
   const RoleState before = conf_.role();
+  // A hung standby cannot say what it is, but its files do: a promotion removes standby.signal.
+  const bool standby_by_files = state.running() && !before.primary && dir_.HasStandbySignal();
+  absl::StatusOr<bool> in_recovery = control_.InRecovery(
+      standby_by_files ? std::min(deadline, BootClock().Now() + options_.connect_timeout) : deadline);
+  if (standby_by_files && GaveNoAnswer(in_recovery.status()) && BootClock().Now() < deadline)
+    in_recovery = true;
+  MAINSTAY_ASSIGN_OR_RETURN(const bool standby, in_recovery);
   MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline));
   if (standby) {
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(before));

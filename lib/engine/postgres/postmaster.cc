@@ -231,6 +231,24 @@ absl::Status Postmaster::StopIfRunning(MonoTime deadline) {
   return StopClean(deadline);
 }
 
+absl::Status Postmaster::StopIfHung(MonoTime deadline) {
+  const MonoTime hung_at = BootClock().Now() + options_.hung_standby_timeout;
+  for (;;) {
+    MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+    if (!state.running() || StillStarting()) return absl::OkStatus();
+    // After a timeout the next try takes a new session, so one stuck backend does not cost a restart.
+    const absl::Status answer =
+        control_.InRecovery(std::min(deadline, BootClock().Now() + options_.connect_timeout)).status();
+    if (absl::IsCancelled(answer)) return answer;
+    if (!GaveNoAnswer(answer)) return absl::OkStatus();  // the caller meets a refusal again
+    if (BootClock().Now() >= hung_at) {
+      Log(LogLevel::kError, "postgres", "the standby does not answer: restarting it", {{"error", answer}});
+      return StopClean(deadline);
+    }
+    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(50), deadline));
+  }
+}
+
 absl::Status Postmaster::Kill(MonoTime deadline) {
   drop_sessions_();
   const absl::Status killed = shim_.Kill(std::min(deadline, BootClock().Now() + kShimKillTimeout));

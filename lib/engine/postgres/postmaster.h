@@ -54,6 +54,8 @@ class Postmaster {
 
   absl::Status StopClean(MonoTime deadline);  // fast shutdown, then kill
   absl::Status StopIfRunning(MonoTime deadline);
+  // Waits for any sign of life, and stops a server that gives none within hung_standby_timeout.
+  absl::Status StopIfHung(MonoTime deadline);
   absl::Status Kill(MonoTime deadline);
 
   std::string FullDisks() const;

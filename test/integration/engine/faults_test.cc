@@ -131,6 +131,57 @@ TEST(Faults, FullIsSaturatedNotHung) {
   a.ProbeUntil([](const auto& p) { return p.verdict == Verdict::kOk; });
 }
 
+// b follows a, and its agent has a session with it.
+class HungStandby : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    b_.options.hung_standby_timeout = seconds(5);
+    b_.StartEngine();
+    c_.Open(1);
+    postmaster_ = b_.Processes().front();
+  }
+  absl::Status Follow() { return b_.engine->Follow(a_.AsMember(), 1, c_.cluster_id, In(seconds(60))); }
+  void ExpectRestarted() {
+    ASSERT_NE(b_.Processes().front(), postmaster_);
+    a_.Sql("INSERT INTO t VALUES (1)");
+    b_.SqlUntil("SELECT count(*) FROM t", "1");
+  }
+
+  Cluster c_;
+  Node &a_ = c_[0], &b_ = c_[1];
+  pid_t postmaster_ = 0;
+};
+
+TEST_F(HungStandby, IsRestartedOnRequest) {
+  SignalAll(b_, SIGSTOP);
+  ASSERT_OK(b_.engine->Restart(In(seconds(60))));
+  ExpectRestarted();
+}
+
+TEST_F(HungStandby, IsRestartedToFollow) {
+  SignalAll(b_, SIGSTOP);
+  ASSERT_OK(Follow());
+  ExpectRestarted();
+}
+
+TEST_F(HungStandby, IsLeftAloneWithoutAPrimary) {
+  ASSERT_OK(a_.engine->Kill(In(seconds(5))));
+  SignalAll(b_, SIGSTOP);
+  EXPECT_FALSE(Follow().ok());
+  SignalAll(b_, SIGCONT);
+  EXPECT_EQ(b_.Sql("SELECT pg_is_in_recovery()"), "t");
+  EXPECT_EQ(b_.Processes().front(), postmaster_);
+}
+
+TEST_F(HungStandby, OneStuckSessionIsNoHang) {
+  const pid_t session = b_.Find("postgres postgres [local]");
+  ASSERT_NE(session, 0);
+  kill(session, SIGSTOP);
+  EXPECT_OK(Follow());
+  kill(session, SIGCONT);
+  EXPECT_EQ(b_.Processes().front(), postmaster_);
+}
+
 TEST(Faults, KilledIsDeadAndReopensInPlace) {
   Cluster c;
   c.Open(1, 1);

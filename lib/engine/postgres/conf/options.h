@@ -105,6 +105,8 @@ struct Options {
   Duration login_interval = std::chrono::seconds(1);  // how often a probe tries a new connection
   Duration login_patience =
       std::chrono::seconds(1);  // a new connection unanswered for this long counts as hung
+  // A standby that is to follow and gives no answer for this long is restarted.
+  Duration hung_standby_timeout = std::chrono::seconds(30);
   // log_line_prefix, so that the log can be parsed (lib/audit/pg_stderr.h); "" : the log's settings are left
   // alone.
   std::string log_prefix;
