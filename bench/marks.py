@@ -31,6 +31,11 @@ def beside(load: float) -> str:
     return (" on a busy machine" if load - int(os.environ.get(AWAKE, 0)) > BUSY else "") + steal()
 
 
+def missed(figure: float, goal: "float | None") -> str:
+    """What stands behind a figure that is above its goal."""
+    return f", **missed** (goal: {goal:g})" if goal and figure > goal else ""
+
+
 def keep(path, data):
     with open(path, "w", encoding="utf-8") as f:
         json.dump(data, f, indent=1, sort_keys=True)

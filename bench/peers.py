@@ -167,6 +167,13 @@ def often(result, interval=15, slow_interval=120):
     return [f"With a scrape every {interval} s and a `metrics.slow_interval` of {slow_interval} s, the server's CPU for one comes to {' and '.join(out_)}."]
 
 
+def missed(result):
+    same, slow = result["same families"], result["hung"]["mainstay"]
+    bad = [f"{what} CPU for the same families is above a fifth of the exporter's" for k, what in (("cpu_ms", "the own"), ("server_cpu_ms", "the server's"))
+           if same["mainstay"][k] * 5 > same["postgres_exporter"][k]]
+    return bad + (["with a stopped database, the answer takes over 1 s"] if slow is None or slow["seconds"] > 1 else [])
+
+
 def table(data):
     """Mainstay's figure / the exporter's. docs/peers.json has those with gzip and without slow_interval, too."""
     text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}, "
@@ -177,7 +184,7 @@ def table(data):
         a, b = pair["mainstay"], pair["postgres_exporter"]
         own, server = (f"{a[k]:.1f} / {b[k]:.1f}" for k in ("cpu_ms", "server_cpu_ms"))
         text.append(f"| {name} | {own} | {server} | {a['p50_ms']:.1f} / {b['p50_ms']:.1f} | {a['series']} / {b['series']} | {a['rss_mib']} / {b['rss_mib']} |")
-    text += ["", *often(data["result"])]
+    text += ["", *(f"Missed goal: {what}." for what in missed(data["result"])), *often(data["result"])]
     text += ["", "When the database is stopped (SIGSTOP), " + ", and ".join(
         f"{who} " + (f"answers after {r['seconds']} s with pg_up {r['pg_up']:.0f}" if r else f"does not answer within {data['patience']:.0f} s")
         for who, r in sorted(data["result"]["hung"].items())) + ".", "", END]
@@ -206,13 +213,9 @@ def main(argv):
             "patience": o.patience, "load": round(os.getloadavg()[0], 1)}
     if not o.no_write:
         write(data)
-    bad = [f"{name}: {k}" for name in ("same families",) for k in ("cpu_ms", "server_cpu_ms")
-           if data["result"][name]["mainstay"][k] * 5 > data["result"][name]["postgres_exporter"][k]]
-    slow = data["result"]["hung"]["mainstay"]
-    if slow is None or slow["seconds"] > 1:
-        bad.append("hung: later than 1 s")
+    bad = missed(data["result"])
     for b in bad:
-        out(f"MISSED: {b} (goal: a fifth of the exporter's)")
+        out(f"MISSED: {b}")
     return 1 if bad else 0
 
 

@@ -55,26 +55,29 @@ def measure(name: str, runs: int, results: Results) -> None:
         world.close()
 
 
-def cell(seconds: list[float]) -> str:
-    return f"{statistics.median(seconds):.2f} ({min(seconds):.2f}-{max(seconds):.2f})"
+def budget(name: str, fault: str) -> float:
+    with open(os.path.join(ROOT, "bench", "budgets.json"), encoding="utf-8") as f:
+        return json.load(f)["service_outage_s"][name][fault]
+
+
+def cell(seconds: list[float], goal: float | None) -> str:
+    return f"{statistics.median(seconds):.2f} ({min(seconds):.2f}-{max(seconds):.2f}){marks.missed(statistics.median(seconds), goal)}"
 
 
 def table(results: Results, runs: int, load: float) -> str:
     lines = [f"Measured {datetime.date.today().isoformat()}{marks.beside(load)} on Kubernetes {layout.KUBERNETES}. The table gives the seconds without "
              f"writes, as the median of {runs} runs. No confirmed write was lost.", "",
              "| | | at the members | through the Service | with labels alone |", "|---|---|---|---|---|"]
-    for (name, _), found in results.items():
+    for (name, fault), found in results.items():
         figures = [r["closed_s"] for r in found[True]], list(map(outage, found[True])), list(map(outage, found[False]))
-        lines.append(f"| {ENGINES[name].title} | {found[True][0]['what']} | " + " | ".join(map(cell, figures)) + " |")
+        lines.append(f"| {ENGINES[name].title} | {found[True][0]['what']} | " + " | ".join(map(cell, figures, (None, budget(name, fault), None))) + " |")
     return "\n".join(lines)
 
 
 def missed(results: Results) -> list[str]:
-    with open(os.path.join(ROOT, "bench", "budgets.json"), encoding="utf-8") as f:
-        budgets = json.load(f)["service_outage_s"]
     medians = {key: statistics.median(map(outage, found[True])) for key, found in results.items()}
-    return [f"MISSED {name} {fault}: {median:.2f} s (budget {budgets[name][fault]} s)" for (name, fault), median in medians.items()
-            if median > budgets[name][fault]]
+    return [f"MISSED {name} {fault}: {median:.2f} s (budget {budget(name, fault)} s)" for (name, fault), median in medians.items()
+            if median > budget(name, fault)]
 
 
 def main(argv: list[str]) -> int:

@@ -27,8 +27,8 @@ def verdict(r):
 
 
 def lost_of(r):
-    """What was promised and is not there; and, where an engine does not promise everything, the others."""
-    return f"{r['lost']} + {r['unconfirmed']} unconfirmed" if r.get("unconfirmed") else str(r.get("lost", ""))
+    """What was promised and is not there; then what the case gave up, and what an engine does not promise."""
+    return " + ".join([str(r.get("lost", "")), *(f"{r[key]} {key.replace('_', ' ')}" for key in ("given_up", "unconfirmed") if r.get(key))])
 
 
 def print_row(r):
@@ -78,7 +78,18 @@ def cell(r):
         return ""
     worst = outage(r)
     text = f"{worst:.1f} ({r['closed_s']:.1f})" if worst is not None else f"ready in {r['well_s']:.0f} s" if "well_s" in r else ""
-    return text if r.get("ok", True) else f"{text} **failed**".strip()
+    return text + marks.missed(worst or 0, r.get("goal_s")) if r.get("ok", True) else f"{text} **failed**".strip()
+
+
+def totals(runs):
+    """The sums, without the cases whose missing writes were not counted."""
+    every = [(run["title"], r) for run in runs.values() for r in run["results"] if "acknowledged" in r]
+    acknowledged, lost, given_up, unconfirmed = (sum(r.get(key, 0) for _, r in every if "lost" in r) for key in ("acknowledged", "lost", "given_up", "unconfirmed"))
+    text = f"**Of {acknowledged:,} acknowledged writes, {lost:,} were lost**, not counting {unconfirmed:,} unconfirmed ones"
+    text += f" and {given_up:,} that were given up." if given_up else "."
+    if uncounted := [f"`{r['case']}` ({title})" for title, r in every if "lost" not in r]:
+        text += f" The sum leaves out {', '.join(uncounted)}: these cases may or must give writes up, and their run did not record how many."
+    return f"{text} There were two primaries for {sum(r['overlap_ms'] for _, r in every):,g} ms."
 
 
 def table(runs):
@@ -89,12 +100,11 @@ def table(runs):
     for r in [r for run in runs.values() for r in run["results"]]:
         peers[r["what"]] = peers.get(r["what"]) or r.get("peer") or ""
     quiet = [what for what, peer in peers.items() if not peer and all(
-        r.get("ok", True) and (outage(r) or QUIET + 1) <= QUIET for r in (by.get(what) for by in found.values()) if r)]
+        verdict(r) == "ok" and (outage(r) or QUIET + 1) <= QUIET for r in (by.get(what) for by in found.values()) if r)]
     lines = ["| seconds without writes | " + " | ".join(run["title"] for run in runs.values()) + " | CloudNativePG 1.30 |", "|---" * (len(runs) + 2) + "|"]
     for what, peer in ((what, peer) for what, peer in peers.items() if what not in quiet):
         lines.append(f"| {what} | " + " | ".join(cell(found[engine].get(what)) for engine in runs) + f" | {peer} |")
-    acknowledged, lost, unconfirmed, overlap = (sum(r.get(total) or 0 for run in runs.values() for r in run["results"]) for total in ("acknowledged", "lost", "unconfirmed", "overlap_ms"))
-    lines += ["", f"**Of {acknowledged:,} acknowledged writes, {lost:,} were lost**, not counting {unconfirmed:,} unconfirmed ones. There were two primaries for {overlap:,} ms."]
+    lines += ["", totals(runs)]
     dates = {}
     for run in runs.values():
         dates.setdefault(f"with the profile `{run['profile']}` and the lock `{run['lock']}`", []).append(f"{run['title']} on {run['measured']}")

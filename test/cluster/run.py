@@ -144,20 +144,20 @@ def judge(world, case, m, took):
             # A generous multiple: machines that run tests are noisy.
             if m.goal and result[f"{kind}_s"] > max(30, 10 * m.goal):
                 m.problem(f"{kind} sessions were without service for {result[kind + '_s']} s; the goal is {m.goal:g} s")
-    lost, unconfirmed, overlap, problems = 0, {}, 0.0, []
+    lost, given_up, unconfirmed, overlap, problems = 0, 0, {}, 0.0, []
     for load in m.loads:  # they write into the same tables
         world.attempted |= load.attempted
     for load in m.loads:
         missing, open_, both, wrong = world.judge(load, case.planned)
-        if m.may_lose and missing:
+        if m.may_lose and missing and load is m.load:  # earlier clients had ended before the fault
             m.note(f"given up with the members that were gone: {missing} acknowledged writes")
-            missing, wrong = 0, [p for p in wrong if "acknowledged writes are missing" not in p]
+            given_up, missing, wrong = missing, 0, [p for p in wrong if "acknowledged writes are missing" not in p]
         unconfirmed.update(open_)
         lost, overlap, problems = lost + missing, overlap + both, problems + wrong
     if unconfirmed:
         beside = sum(a.source.startswith("beside") for a in unconfirmed.values())
         m.note(f"unconfirmed and gone: {len(unconfirmed) - beside} of clients of the Service, {beside} of those beside members")
-    result.update(acknowledged=sum(load.acknowledged() for load in m.loads), lost=lost, unconfirmed=len(unconfirmed),
+    result.update(acknowledged=sum(load.acknowledged() for load in m.loads), lost=lost, given_up=given_up, unconfirmed=len(unconfirmed),
                   overlap_ms=round(overlap, 1), notes=m.notes, **m.figures)
     result["problems"] = m.problems + problems
     return result

@@ -4,6 +4,7 @@ import json
 import os
 import sys
 import unittest
+from types import SimpleNamespace
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "kube"), os.path.join(os.path.dirname(HERE), "integration")]
@@ -65,6 +66,21 @@ class Judge(unittest.TestCase):
             self.assertEqual((lost, unconfirmed), ({1}, {}))
             self.assertEqual(len(problems), 2)
 
+    def test_only_the_clients_of_the_fault_give_writes_up(self):
+        before, during = load_of(acks("kept0", [1, 2])), load_of(acks("kept0", [3, 4, 5], first=10))
+
+        def judged(rows, may_lose):
+            def judge(load, planned):
+                lost, unconfirmed, problems = load.compare({"pg-0": {"mainstay_rows": rows & load.attempted, "mainstay_probe": set()}}, planned)
+                return len(lost), unconfirmed, 0.0, problems
+            world = SimpleNamespace(engine=ENGINES["postgresql"], attempted=set(), judge=judge)
+            m = SimpleNamespace(goal=None, at=None, loads=[before, during], load=during, may_lose=may_lose, note=str, notes=[], figures={}, problems=[])
+            result = run.judge(world, CASES[0], m, 0)
+            return result["lost"], result["given_up"], bool(result["problems"])
+        self.assertEqual(judged({0, 1, 10}, True), (0, 2, False))
+        self.assertEqual(judged({0, 1, 10}, False), (2, 0, True))
+        self.assertEqual(judged({0, 10}, True), (1, 2, True))
+
     def test_what_redis_promises(self):
         """A crash may take what no replica had, nothing else may; and never what WAIT told."""
         def have(rows, confirmed, log, probe=()):
@@ -108,6 +124,19 @@ class Page(unittest.TestCase):
     def test_what_was_lost(self):
         self.assertEqual(report.lost_of({"lost": 0, "unconfirmed": 0}), "0")
         self.assertEqual(report.lost_of({"lost": 0, "unconfirmed": 7}), "0 + 7 unconfirmed")
+        self.assertEqual(report.lost_of({"lost": 0, "given_up": 3, "unconfirmed": 7}), "0 + 3 given up + 7 unconfirmed")
+
+    def test_the_sum_has_only_what_was_counted(self):
+        results = [{"case": "crash", "acknowledged": 100, "lost": 0, "overlap_ms": 0}, {"case": "restore", "acknowledged": 20, "lost": 0, "given_up": 5, "overlap_ms": 0},
+                   {"case": "old", "acknowledged": 7, "overlap_ms": 0}]
+        self.assertRegex(report.totals({"x": {"title": "X", "results": results}}), "Of 120 acknowledged writes, 0 were lost.* 5 that were given up.* leaves out `old`")
+
+    def test_a_missed_goal_is_marked_however_short_the_outage(self):
+        def page(seconds):
+            result = {"case": "c", "what": "a fault", "ok": True, "goal_s": 1.5, "kept_s": seconds, "closed_s": 1}
+            return report.table({"redis": {"title": "X", "profile": "", "lock": "", "measured": "", "results": [result]}})
+        self.assertIn("| a fault | 1.8 (1.0), **missed** (goal: 1.5) |", page(1.8))
+        self.assertNotIn("a fault", page(1.4))
 
     def test_cases_of_an_engine(self):
         names = {engine: [c.name for c in cases_of(ENGINES[engine])] for engine in ENGINES}

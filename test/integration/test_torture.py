@@ -1,12 +1,20 @@
 #!/usr/bin/python3
 """What ./dev torture stands on: a seed's schedule never changes, every step can be done, a disk loses at a power cut what was not synced.
 No server, no agent."""
+import contextlib
+import io
+import json
 import os
+import signal
 import subprocess
 import sys
+import tempfile
 import unittest
 
+import procs
+import torture_backup
 import torture_backup_redis
+import torture_report
 from harness import Failure
 from procs import now_ns
 from redis_history import History, State
@@ -15,6 +23,7 @@ from torture import WORLDS
 from torture_backup_life import Living
 from torture_backup_plan import STEPS, Model, draw_life
 from torture_faults import Faults
+from torture_journal import Journal
 from torture_plan import BEFORE, FAULTS, NOT_FOR, SCENES, draw
 from torture_redis import holds
 
@@ -78,6 +87,48 @@ class Lives(unittest.TestCase):
         self.assertEqual(model.differences(11, {"row1"}), [])
         self.assertIsNone(model.era_at(13))
         self.assertEqual(model.differences(15, {"row1", "row3"}), ["1 not of that time: ['row3']"])
+
+
+class RunsOfLives(unittest.TestCase):
+    RIGHT = {"upgraded": 0, "steps": 3, "restores": 5}
+
+    def setUp(self):
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+
+    def journal(self, commit="aaaa"):
+        return Journal(os.path.join(self.folder, "journal"), commit)
+
+    def run_lives(self, play, numbers, commit="aaaa", jobs=1):
+        return torture_backup.live_all(play, [draw_life(1, n) for n in numbers], jobs, self.journal(commit), str)
+
+    def test_a_failure_stays_counted_when_its_life_passes_later(self):
+        self.assertFalse(self.run_lives(lambda life: None if life.number == 2 else self.RIGHT, (1, 2, 3), jobs=2))
+        self.assertEqual(set(self.journal().passed(range(1, 4))), {1, 3})
+        self.assertTrue(self.run_lives(lambda life: self.RIGHT, (2,), "bbbb"))
+        counts = self.journal().counts(range(1, 4))
+        self.assertEqual((counts["lives"], counts["restores"], counts["commits"]), (3, 15, ["aaaa", "bbbb"]))
+        self.assertEqual([[(run["life"], run["commit"]) for run in counts[key]] for key in ("failed", "repeated")], [[(2, "aaaa")], [(2, "bbbb")]])
+        self.assertRegex(torture_report.row_of_lives({"command": "c", "version": "18", **counts}), r"\| 15 \| 1 \| 1 \| 2\d+-.* \| `aaaa`, `bbbb` \|")
+
+    def test_the_run_ends_when_a_worker_dies(self):
+        self.assertFalse(self.run_lives(lambda life: signal.pause() if life.number == 1 else os.kill(os.getpid(), signal.SIGKILL), (1, 2, 3), jobs=2))
+        self.assertEqual([(line["life"], line["event"]) for line in self.journal().lines], [(1, "begun"), (2, "begun"), (2, "failed")])
+
+    def test_the_run_ends_on_sigterm(self):
+        for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT):
+            self.addCleanup(signal.signal, number, signal.getsignal(number))
+        procs.unwind_on_signals()
+        self.run_lives(lambda life: os.kill(os.getppid(), signal.SIGTERM) or signal.pause(), (1, 2))
+        self.assertEqual([(line["life"], line["event"]) for line in self.journal().lines], [(1, "begun")])
+
+    def test_arguments_are_checked_before_the_first_life(self):
+        for wrong in (["--released", self.folder], ["--jobs", "0"], ["--without", "nothing"], ["--without", ",".join(STEPS)]):
+            with self.subTest(wrong), self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
+                torture_backup.parse(wrong)
+
+    def test_the_page_shows_the_counts(self):
+        with open(torture_report.JSON_FILE, encoding="utf-8") as f, open(torture_report.TEXT_FILE, encoding="utf-8") as page:
+            self.assertIn(torture_report.table(json.load(f)), page.read())
 
 
 class RedisBackups(unittest.TestCase):

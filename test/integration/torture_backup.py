@@ -5,6 +5,7 @@ loss, restores in place, changed keys, retention, a storage that is slow, full o
 and name a range that reaches the present. Seconds of that range are restored with the present key alone, seconds of each range of `backup list`
 and the newest state into a directory, and one of them as a new cluster, which must become healthy, archive and survive a failover.
 A life ends at its first violation; the run keeps its logs, prints the command that repeats it, and goes on with the others.
+A journal beside the logs has every run of a seed's lives, with its date and commit. The counts are taken from it.
 
 MAINSTAY_PG_BIN names another PostgreSQL's programs than Debian's; incremental backups need 17 or later.
 
@@ -13,12 +14,13 @@ the digest of that time. No failover may leave a gap, `backup list` must have al
 refused. The server is the chart's default one, unless MAINSTAY_REDIS_BIN names another's programs.
 """
 import argparse
-import collections
 import functools
 import multiprocessing
+import multiprocessing.connection
 import os
 import random
 import shlex
+import shutil
 import signal
 import subprocess
 import time
@@ -32,7 +34,8 @@ from base import save_logs
 from harness import PG_BIN, Failure
 from redis_archive import ENGINE, server_name
 from torture_backup_life import Living
-from torture_backup_plan import draw_life
+from torture_backup_plan import STEPS, draw_life
+from torture_journal import Journal, commit_of
 from workload import Late
 
 
@@ -47,8 +50,9 @@ def parse(argv):
     p.add_argument("--released", metavar="DIR", help="build/release of a released version: every fourth life begins with it and is upgraded")
     p.add_argument("--schedule", action="store_true", help="print the lives and do nothing")
     p.add_argument("--heal", type=float, default=120, help="seconds until all must be well again (default 120)")
-    p.add_argument("--logs", default="build/torture-logs", metavar="DIR", help="where the logs of a failure go")
-    p.add_argument("--write-docs", action="store_true", help="put the counts into docs/RELIABILITY.md when all went well")
+    p.add_argument("--logs", default="build/torture-logs", metavar="DIR", help="where the journal and the logs of a failure go")
+    p.add_argument("--resume", action="store_true", help="leave out the lives that have passed, by the journal")
+    p.add_argument("--write-docs", action="store_true", help="put the counts into docs/RELIABILITY.md, also of lives that failed or were repeated")
     p.add_argument("--build", metavar="DIR", help=argparse.SUPPRESS)
     o = p.parse_args(argv)
     if o.engine != "postgresql":
@@ -57,6 +61,19 @@ def parse(argv):
         if o.engine == "valkey" and ENGINE != "valkey" and not o.schedule:
             p.error("MAINSTAY_REDIS_BIN must name a folder with valkey-server")
         o.engine = ENGINE
+    for name in ("lives", "first", "jobs", "heal"):
+        if getattr(o, name) <= 0:
+            p.error(f"--{name} {getattr(o, name):g}: it must be above 0")
+    steps = STEPS if o.engine == "postgresql" else torture_backup_redis.STEPS
+    if o.without and not set(o.without) < set(steps):
+        p.error(f"--without {','.join(o.without)}: name some of {', '.join(steps)}, but not all")
+    if not o.schedule:
+        if o.released:
+            o.released = procs.find_build(o.released)
+        if o.engine == "postgresql" and not os.access(os.path.join(PG_BIN, "postgres"), os.X_OK):
+            p.error(f"{PG_BIN} has no postgres; set MAINSTAY_PG_BIN to a folder that has")
+        if o.engine == "postgresql" and not shutil.which("age-keygen"):
+            p.error("age-keygen is missing; install the package age")
     return o
 
 
@@ -76,7 +93,7 @@ def live(o, say, life):
             living.play(*step)
         living.judge(random.Random(f"judge/{o.seed}/{life.number}"))
         say(f"life {life.number}: right, with {living.restores} restores")
-        return {"lives": 1, "upgraded": int(living.released), "steps": len(life.steps), "restores": living.restores}
+        return {"upgraded": int(living.released), "steps": len(life.steps), "restores": living.restores}
     except (Failure, subprocess.TimeoutExpired, psycopg2.Error, Late, OSError, EOFError) as failure:
         folder = os.path.abspath(os.path.join(o.logs, f"backup-{o.engine}-{o.seed}-{life.number}"))
         save_logs(living.c, folder)
@@ -89,9 +106,48 @@ def live(o, say, life):
         living.close()
 
 
-def end_with_the_pool():
+def work(play, life, result):
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    for ending in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(ending, signal.SIG_DFL)
+    result.send(play(life))
+
+
+def live_all(play, lives, jobs, journal, say):
+    """A process for each life: its storage and its client are threads. However it ends, its janitor removes the cluster.
+    Returns whether none failed. A process that dies ends the run, since the fault is then the test's or the machine's."""
+    waiting, running, ended = list(lives), {}, []
+    try:
+        while waiting or running:
+            while waiting and len(running) < jobs:
+                life = waiting.pop(0)
+                result, sender = multiprocessing.Pipe(duplex=False)
+                worker = multiprocessing.Process(target=work, args=(play, life, sender), daemon=True)
+                journal.add(life.number, "begun")
+                worker.start()
+                sender.close()
+                running[result] = life, worker
+            for result in multiprocessing.connection.wait(list(running)):
+                life, worker = running.pop(result)
+                try:
+                    counted = result.recv()
+                except EOFError:
+                    journal.add(life.number, "failed")
+                    worker.join(10)
+                    say(f"FAILED: the process of life {life.number} died with status {worker.exitcode}; the run ends")
+                    return False
+                worker.kill()  # a thread of its storage may outlast the life
+                worker.join()
+                journal.add(life.number, "right" if counted else "failed", **(counted or {}))
+                ended.append(bool(counted))
+                say(f"{sum(ended)} of {len(lives)} lives were right, {ended.count(False)} were not")
+    except KeyboardInterrupt:
+        say("stopped; --resume goes on")
+    finally:
+        for _, worker in running.values():
+            worker.kill()
+            worker.join()
+    return all(ended)
 
 
 def copy_of_build(build):
@@ -111,25 +167,25 @@ def server_version(engine):
 def main(argv, say):
     o = parse(argv)
     draw = functools.partial(draw_life, upgrades=bool(o.released)) if o.engine == "postgresql" else torture_backup_redis.draw_life
-    lives = [draw(o.seed, number, o.without) for number in range(o.first, o.first + o.lives)]
+    numbers = range(o.first, o.first + o.lives)
+    lives = [draw(o.seed, number, o.without) for number in numbers]
     if o.schedule:
         print(*lives, sep="\n")
         return 0
     version = server_version(o.engine)
-    say(f"backups of {'PostgreSQL ' if o.engine == 'postgresql' else ''}{version}, seed {o.seed}, {o.lives} lives")
     o.build = copy_of_build(o.build)
-    counts, violations = collections.Counter(), 0
-    # A process for each life: its storage and its client are threads. However it ends, its janitor removes the cluster.
+    # What else decides a life's steps is in the name too.
+    name = "-".join(["backup", version.replace(" ", "-"), str(o.seed), *(["released"] if o.released else []), *sorted(o.without)])
+    journal = Journal(os.path.abspath(os.path.join(o.logs, name + ".jsonl")), commit_of(torture_report.ROOT))
+    passed = journal.passed(numbers) if o.resume else {}
+    lives = [life for life in lives if life.number not in passed]
+    say(f"backups of {'PostgreSQL ' if o.engine == 'postgresql' else ''}{version}, seed {o.seed}, {len(lives)} lives; journal: {journal.path}")
     procs.unwind_on_signals()
-    with multiprocessing.Pool(o.jobs, end_with_the_pool, maxtasksperchild=1) as pool:
-        try:
-            for counted in pool.imap_unordered(functools.partial(live, o, say), lives):
-                counts.update(counted)
-                violations += counted is None
-                say(f"{counts['lives']} lives and {counts['restores']} restores were right, {violations} lives were not")
-        except KeyboardInterrupt:
-            say("stopped")
-            return int(violations > 0)
-    if o.write_docs and not violations:
-        torture_report.write(f"backup {version.split('.')[0]} seed {o.seed}", {"command": command(o, o.first, o.lives), "version": version, **counts})
-    return int(violations > 0)
+    right = live_all(functools.partial(live, o, say), lives, o.jobs, journal, say)
+    counts = journal.counts(numbers)
+    say(f"by the journal, {counts['lives']} of {o.lives} lives have passed, with {counts['restores']} restores; "
+        f"{len(counts['failed'])} runs failed, {len(counts['repeated'])} were repetitions")
+    if o.write_docs:
+        torture_report.write(f"backup {version.split('.')[0]} seed {o.seed}", {"command": command(o, o.first, o.lives), "version": version, **counts,
+                                                                               **({"released": commit_of(o.released)} if o.released else {})})
+    return int(not right)

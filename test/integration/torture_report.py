@@ -10,6 +10,14 @@ import marks
 
 TEXT_FILE, JSON_FILE = os.path.join(ROOT, "docs", "RELIABILITY.md"), os.path.join(ROOT, "docs", "torture.json")
 BEGIN, END = "<!-- torture: begin (written by ./dev torture --write-docs) -->", "<!-- torture: end -->"
+UNKNOWN = "not recorded"
+
+
+def row_of_lives(e):
+    upgraded = f"{e['upgraded']:,} by `{e['released']}`" if e["upgraded"] else "0"
+    failed, repeated = (len(e[key]) if key in e else UNKNOWN for key in ("failed", "repeated"))
+    return (f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {upgraded} | {e['steps']:,} | {e['restores']:,} | {failed} | {repeated} | "
+            f"{e.get('measured', UNKNOWN)} | {', '.join(f'`{commit}`' for commit in e.get('commits', ())) or UNKNOWN} |")
 
 
 def table(entries):
@@ -22,8 +30,8 @@ def table(entries):
                     f"{e['median_s']:.2f} / {e['worst_s']:.1f} s |")
     text += ["", f"Measured {'; '.join(sorted({e['measured'] for e in faults}))}."]
     if backups := [e for e in ordered if "lives" in e]:
-        text += ["", "| command | version | lives | begun by `09a8e5b7` | steps | restores, all right |", "|---|---|---|---|---|---|"]
-        text += [f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {e['upgraded']:,} | {e['steps']:,} | {e['restores']:,} |" for e in backups]
+        text += ["", "| command | version | lives that passed | begun by a release | their steps | their restores | failed | repeated | date | commit |", "|---" * 10 + "|"]
+        text += map(row_of_lives, backups)
     return "\n".join([*text, END])
 
 
@@ -33,6 +41,6 @@ def write(key, entry):
             entries = json.load(f)
     except OSError:
         entries = {}
-    entries[key] = {**entry, "measured": time.strftime("%F") + marks.steal()}
+    entries[key] = {**entry, "measured": entry.get("measured", time.strftime("%F")) + marks.steal()}
     marks.keep(JSON_FILE, entries)
     marks.put(TEXT_FILE, BEGIN, END, table(entries))

@@ -5,6 +5,10 @@ import pathlib
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.append(str(ROOT / "bench"))
+
+import marks
+
 BEGIN, END = "<!-- figures: begin (written by test/tidy/headline.py --write) -->\n", "<!-- figures: end -->\n"
 FAULTS = (("the server is killed", "kill-server", "crash"), ("the primary's machine dies", "node-power", "node_death"), ("planned switchover", "switchover", "switchover"))
 
@@ -16,10 +20,11 @@ def recorded(name):
 def figures():
     bench, pods = recorded("benchmarks.json"), {r["case"]: r for r in recorded("pods.json")["postgresql"]["results"]}
     lines = ["| PostgreSQL, time without writes | through a Kubernetes Service | directly | directly, `profile: fast` |", "|---|---|---|---|"]
+    budgets = json.loads((ROOT / "bench" / "budgets.json").read_text(encoding="utf-8"))["outage_s"]
     for title, case, step in FAULTS:
-        service = max(pods[case].get(client, 0) for client in ("kept_s", "fresh_s", "pool_s"))
-        direct = (bench["outage"][f"{profile}/quorum"][step]["median_s"] for profile in ("default", "fast"))
-        lines.append(f"| {title} | " + " | ".join(f"{seconds:.1f} s" for seconds in (service, *direct)) + " |")
+        service = max(pods[case].get(client, 0) for client in ("kept_s", "fresh_s", "pool_s")), pods[case].get("goal_s")
+        direct = ((bench["outage"][setup][step]["median_s"], budgets[setup][step]) for setup in ("default/quorum", "fast/quorum"))
+        lines.append(f"| {title} | " + " | ".join(f"{seconds:.1f} s{marks.missed(seconds, goal)}" for seconds, goal in (service, *direct)) + " |")
     runs = bench["outage"]["default/quorum"]["crash"]["runs"]
     return "\n".join([*lines, "", f"The first column is [one run in pods](docs/RELIABILITY.md#pods-on-kubernetes), the others are [medians of {runs} runs](docs/BENCHMARKS.md), "
                       f"all on {bench['machine']['cpus']} cores.", f"An idle agent takes {bench['memory']['idle']['agent_rss_mib']:.1f} MiB.", ""])
