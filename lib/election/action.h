@@ -44,15 +44,16 @@ struct EngineRequest {
   uint64_t id = 0;
   EngineOp op = EngineOp::kStop;
   Epoch epoch = 0;
-  Member leader;              // kFollow
-  SyncNames sync;             // kPromote, kReopen, kSetSync
-  bool restored = false;      // kReopen: with the data that were prepared (AdminKind::kRestore)
-  std::vector<Member> peers;  // kPromote, kReopen, kSetSync: the members, for names and slots
-  PersistentState memory;     // kFreeze, kRemember, kPromote, kReopen: made durable before anything else
-  Site site;                  // what the holder's database shows to the other site
-  bool discard = false;       // kFollowSource
-  bool former_data = false;   // kFollow: the local data are from before a major upgrade, or its undoing
-  bool close_source = false;  // kAskSource: if the source is `closable`, close it first
+  Member leader;               // kFollow
+  SyncNames sync;              // kPromote, kReopen, kSetSync
+  bool restored = false;       // kReopen: with the data that were prepared (AdminKind::kRestore)
+  std::vector<Member> peers;   // kPromote, kReopen, kSetSync: the members, for names and slots
+  PersistentState memory;      // kFreeze, kRemember, kPromote, kReopen: made durable before anything else
+  Site site;                   // what the holder's database shows to the other site
+  bool discard = false;        // kFollowSource
+  bool former_data = false;    // kFollow: the local data are from before a major upgrade, or its undoing
+  bool close_source = false;   // kAskSource: if the source is `closable`, close it first
+  bool sole_follower = false;  // kFollowSource: no other member can still be streaming from the source
 };
 
 struct SendFreeze {

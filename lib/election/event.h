@@ -104,6 +104,7 @@ struct SourceFindings {
   bool diverged = false;  // the source accepts writes, and only a rewind or a clone lets these data follow it
   uint64_t shared = 0;    // up to here both logs are known to be the same
   bool harmless = false;  // the local log after that holds no write of a client
+  bool slot_taken = false;  // a live server of another cluster uses this site's replication slot
 };
 
 // The major versions of a member that has the programs of two; else 0.

@@ -94,10 +94,17 @@ struct HistoryEntry {
   friend bool operator==(const HistoryEntry&, const HistoryEntry&) = default;
 };
 
+// A standby leader's request for the other site's token (rule X4).
+struct Claim {
+  int64_t turn = 0;   // of that token; 0: no request
+  std::string nonce;  // of the incarnation that asks
+  friend bool operator==(const Claim&, const Claim&) = default;
+};
+
 // The cluster's part beside an outside source, which may be another Mainstay cluster (rules X1-X3). Only this
 // says which of the two accepts writes; the configuration merely names the other.
 struct Site {
-  std::string id;          // drawn when the cluster first follows
+  std::string id;          // drawn when the cluster first follows, and when it meets a copy of itself
   Epoch since = 0;         // the term that recorded this
   bool following = false;  // nobody here accepts writes: the holder streams from the source
   int64_t turn = 0;        // counts the handovers between two sites
@@ -106,6 +113,11 @@ struct Site {
   uint64_t end = 0;         // of the log at the demotion or promotion: nobody with less takes over
   bool confirmed = false;   // every member has stored the demotion, so the token may be shown
   bool superseded = false;  // it stopped without a handover, and may have writes that the source lacks
+  // Claim::nonce of the one incarnation that may use the token; "": it is not granted yet. Absent: one of the
+  // two sites ran an agent without claims, so `successor` alone decides.
+  std::optional<std::string> grantee;
+  // Only shown to the other site, never stored. Absent: the agent does not know claims.
+  std::optional<Claim> claim;
 
   friend bool operator==(const Site&, const Site&) = default;
 };

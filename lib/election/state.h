@@ -125,6 +125,13 @@ struct PendingAdmin : AdminAsked {
   uint64_t ask = 0;  // the id of its kAskSource
   std::optional<SourceFindings> findings;
   bool begun = false;
+  // The request has claimed the source's token, and asks the source until that is granted (X4).
+  struct Claiming {
+    int64_t turn = 0;
+    MonoTime since;
+    MonoTime next_ask;
+  };
+  std::optional<Claiming> claiming;
 };
 
 // The holder's database leads a cluster that follows a source (rows_source.cc).
