@@ -154,6 +154,7 @@ struct DbReport {
   Majors programs;
   int32_t major = 0;        // of the data, if there are two `programs`
   std::string upgraded_id;  // of the data that kUpgrade has left beside these; "": there are none
+  MonoTime restarted_at;    // when `mainstay restart` last ended; probes do not see such a restart
 };
 
 // ---- operations of the engine, one at a time, in order ----

@@ -41,6 +41,8 @@ enum class Bug : uint8_t {
   kLineage,            // positions of other lineages count
   kKeepActing,         // keeps acting after reading a foreign holder, until its permission ends
   kNoPause,            // no pause between openings that fail everywhere
+  kOpenAlone,          // a new primary opens without standbys
+  kNoTermStart,        // a voter takes over although it has less than its term began with
   // Wrong assumptions that the real engines once made (world):
   kReplayedIsAll,    // after a start, how far the log was replayed counts as its end
   kOpenInTime,       // an opening is given up at a fixed deadline, however much log is left to replay

@@ -85,6 +85,17 @@ struct Release {
   friend bool operator==(const Release&, const Release&) = default;
 };
 
+// Where a term's log begins. It is recorded until every voter has caught up and knows that it streams in this
+// term; until then a voter may have acknowledged writes under its former lineage, or may lack some (rule S8).
+struct TermStart {
+  uint64_t offset = 0;    // of the holder's log when it took the lock; no voter had more
+  Epoch former_base = 0;  // a member of this lineage or a later one that has `offset` has every earlier write
+  // Any `freeze` voters include one with every earlier write (S3). Otherwise the voters are encoded where older
+  // agents, which do not know `offset`, cannot see them.
+  bool covered = false;
+  friend bool operator==(const TermStart&, const TermStart&) = default;
+};
+
 // One change of primary, newest last; bounded by kMaxHistory.
 struct HistoryEntry {
   Epoch epoch = 0;
@@ -178,6 +189,7 @@ struct Record {
   std::vector<HistoryEntry> history;
   Site site;
   Upgrade upgrade;
+  std::optional<TermStart> start;  // only with voters
 
   friend bool operator==(const Record&, const Record&) = default;
   const Member* FindMember(const Name& name) const;

@@ -253,6 +253,7 @@ struct State {
     uint64_t flushed = 0;
     uint64_t reached = UINT64_MAX;  // upper bound on its position; UINT64_MAX while it streams
     bool streaming = false;
+    MonoTime streamed_at;  // of the last probe that saw it stream
   };
   std::vector<StandbyHealth> standbys;  // sorted by name; those that were seen since the opening
   // The primary's position at its first probe since the opening. A standby not seen streaming since cannot be
