@@ -134,6 +134,8 @@ const char* BugName(election::Bug m) {
       "Lineage",
       "KeepActing",
       "NoPause",
+      "OpenAlone",
+      "NoTermStart",
       "ReplayedIsAll",
       "OpenInTime",
       "NumberIsHistory",
