@@ -26,8 +26,10 @@ def figures():
         direct = ((bench["outage"][setup][step]["median_s"], budgets[setup][step]) for setup in ("default/quorum", "fast/quorum"))
         lines.append(f"| {title} | " + " | ".join(f"{seconds:.1f} s{marks.missed(seconds, goal)}" for seconds, goal in (service, *direct)) + " |")
     runs = bench["outage"]["default/quorum"]["crash"]["runs"]
-    return "\n".join([*lines, "", f"The first column is [one run in pods](docs/RELIABILITY.md#pods-on-kubernetes), the others are [medians of {runs} runs](docs/BENCHMARKS.md), "
-                      f"all on {bench['machine']['cpus']} cores.", f"An idle agent takes {bench['memory']['idle']['agent_rss_mib']:.1f} MiB.", ""])
+    return "\n".join([*lines, "", "The first column is the slowest client of [one run in pods](docs/RELIABILITY.md#pods-on-kubernetes), among them pools that pause for a second;",
+                      "clients that retry at once [wait less](docs/BENCHMARKS.md#through-the-service).",
+                      f"The others are [medians of {runs} runs](docs/BENCHMARKS.md), all on {bench['machine']['cpus']} cores.",
+                      f"An idle agent takes {bench['memory']['idle']['agent_rss_mib']:.1f} MiB.", ""])
 
 
 def main():
