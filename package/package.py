@@ -3,6 +3,7 @@
 
   image     mainstay-agent-V.oci.tar               the agent's image, all architectures in one index
   charts    postgresql-V.tgz, ...                  the Helm charts
+  manual    mainstay-manual-V.tar.gz               the manual as a site, to read from a folder
   deb       mainstay_V_ARCH.deb                    agent, shim, man pages and systemd units for Debian
   cli       mainstay-cli-V-linux-ARCH.tar.gz       the command line, for any Linux
   library   mainstay-library-V-linux-ARCH.tar.gz   the C++ library, for find_package
@@ -24,6 +25,7 @@ import archive
 import charts
 import deb
 import image
+import manual
 import notices
 import oci_index
 import programs
@@ -35,7 +37,7 @@ import tarballs
 import target
 
 ARCHITECTURES = ("amd64", "arm64")
-PARTS = ("image", "charts", "deb", "cli", "library", "sbom")
+PARTS = ("image", "charts", "deb", "cli", "library", "sbom", "manual")
 OF_EACH_ARCHITECTURE: dict[str, Callable[[target.Target, str, int, Path], Path]] = {
     "deb": lambda made, version, epoch, out: deb.build(Path(made.build), made.arch, version, epoch, out),
     "cli": tarballs.cli, "library": tarballs.library, "sbom": sbom.build}
@@ -61,7 +63,7 @@ def arguments() -> argparse.Namespace:
     args = parser.parse_args()
     args.only = [part for part in PARTS if part in (args.only or PARTS)]
     args.arch = [arch for arch in ARCHITECTURES if arch in (args.arch or ARCHITECTURES)]
-    args.built = [] if args.only == ["charts"] else args.arch
+    args.built = [] if set(args.only) <= {"charts", "manual"} else args.arch
     args.out = args.out.resolve()
     if args.out.exists() and not args.out.is_dir():
         parser.error(f"--out {args.out} is a file; name a folder")
@@ -75,6 +77,8 @@ def arguments() -> argparse.Namespace:
 def make(parts: list[str], targets: list[target.Target], epoch: int, out: Path) -> list[Path]:
     version = image.version()
     files = charts.build(version, epoch, out) if "charts" in parts else []
+    if "manual" in parts:
+        files.append(manual.archive(version, epoch, out))
     if "image" in parts:
         files.append(oci_index.build(targets, version, epoch, out))
     return files + [maker(made, version, epoch, out) for part, maker in OF_EACH_ARCHITECTURE.items() if part in parts for made in targets]
@@ -95,6 +99,8 @@ def publish(files: list[Path], out: Path) -> None:
 
 def package(args: argparse.Namespace) -> None:
     args.out.mkdir(parents=True, exist_ok=True)
+    if "manual" in args.only:
+        manual.generator()  # if PyPI is out of reach, say so before the long build
     targets = [programs.build(arch, "cli" in args.only, args.update) for arch in args.built]
     old = [f"{made.arch}: {line}" for made in targets for line in sorted(set(sysroot.outdated(notices.in_image(made.build))))]
     if old and args.update:

@@ -49,13 +49,13 @@ API_PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kubectl", "helm")
 AGENT = ("mainstay", "mainstay-shim")
 BROWSER = ((DEV, "setup", "--browser"),)
 PODS_OF_DEFAULTS = ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18", "redis-8.8", "rabbitmq-4.2"))
-IN_A_BROWSER = {"integration_page", "integration_dashboards_perses"}
+IN_A_BROWSER = {"integration_page", "manual_browser", "integration_dashboards_perses"}
 PARTS = {part.name: part for part in (
     Part("format", "clang-format, and the linters of new scripts", 600, ((DEV, "lint", "--format", "--scripts"),), needs=()),
     Part("build", "everything, unoptimised", 2400, (build("quick"),), needs=()),
     # More jobs than cores, since these tests wait for sockets, processes and leases for much of their time.
     Part("unit", "unit, conformance, scenario and simulation tests", 1500, (ctest("quick", "-LE", labels(*KINDS), jobs=CORES + 2),)),
-    Part("tidy", "the house rules, and the installed library as a stranger uses it", 900, kind("tidy")),
+    Part("tidy", "the house rules, the manual's site, and the installed library as a stranger uses it", 900, kind("tidy")),
     Part("servers", "real servers: a failover and a switchover of each engine, a restore, released data", 1800, kind("servers", jobs=CORES + 1)),
     Part("helm", "the charts, rendered and in a real API server", 1200, kind("helm", jobs=CORES + 1), ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)),
     Part("lint", "each header compiled alone, and clang-tidy on the C++ that the commit changed", 3000,

@@ -34,7 +34,8 @@ def listed():
 class Folder(unittest.TestCase):
     def test_all_files_and_their_checksums(self):
         names = {f"mainstay-agent-{VERSION}.oci.tar", f"mainstay_{VERSION}_{NATIVE}.deb", f"mainstay-cli-{PLATFORM}.tar.gz", f"mainstay-library-{PLATFORM}.tar.gz",
-                 f"mainstay-agent-{PLATFORM}.spdx.json", *(f"{chart}-{VERSION}.tgz" for chart in ("postgresql", "redis", "rabbitmq", "coordinator", "mainstay"))}
+                 f"mainstay-manual-{VERSION}.tar.gz", f"mainstay-agent-{PLATFORM}.spdx.json",
+                 *(f"{chart}-{VERSION}.tgz" for chart in ("postgresql", "redis", "rabbitmq", "coordinator", "mainstay"))}
         self.assertEqual(set(os.listdir(OUT)), {*names, "SHA256SUMS"})
         self.assertEqual(set(output("sha256sum", "--strict", "-c", "SHA256SUMS", cwd=OUT).splitlines()), {f"{name}: OK" for name in names})
 
