@@ -10,9 +10,17 @@ function cleanQuery({data: message}) {
   if (words.length) message.data = words.join(" ");
 }
 
+// lunr merges the states of its automaton by a key that joins letters and numeric ids without a separator. With digits in the words,
+// different states get one key, the automaton invents words, and each question that begins like one of them fails.
+function separateKeys() {
+  lunr.TokenSet.prototype.toString = function () {
+    return this._str || JSON.stringify([this.final, Object.keys(this.edges).sort().map((label) => [label, this.edges[label].id])]);
+  };
+}
+
 Worker = class extends Worker {
   constructor() {
-    const program = [`addEventListener("message", ${cleanQuery});\n`, SEARCH_WORKER];
+    const program = [`addEventListener("message", ${cleanQuery});\n`, SEARCH_WORKER, `\n;(${separateKeys})();`];
     super(URL.createObjectURL(new Blob(program, {type: "text/javascript"})));
   }
 };

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import string
 import subprocess
 import tempfile
 import unittest
@@ -31,6 +32,10 @@ class Site(unittest.TestCase):
         self.assertIn("docs/COMMANDS.html", found["--accept-loss"])
         self.assertIn("docs/CONFIGURATION.html", found["slot_wal_cap"])
         self.assertEqual(found["xyzzy"], [])
+
+    def test_every_first_letter_finds_something(self):
+        """A word that is in the search's automaton but not in its index fails every question that begins like it."""
+        self.assertEqual([letter for letter, pages in ask(*string.ascii_lowercase, *string.digits).items() if not pages], [])
 
     def test_links_lead_to_its_files_and_nothing_is_loaded_from_elsewhere(self):
         files = {str(path) for path in built.site().rglob("*") if path.is_file()}
