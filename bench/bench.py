@@ -77,8 +77,8 @@ def tours(o, profile, takeover):
                         continue
                     with Progress(f"run {i + 1} of {o.runs}, {name}: {title}"):
                         r = tour.step(name, run)
-                    runs[name].append({k: r[k] for k in ("outage_s", "acknowledged", "lost", "overlap_ms", "joined_s")})
-                    out(f"  {name:13} {r['outage_s']:6.3f} s  lost {r['lost']}  overlap {r['overlap_ms']:.0f} ms")
+                    runs[name].append({k: r[k] for k in ("outage_s", "acknowledged", "lost", "alone", "overlap_ms", "joined_s")})
+                    out(f"  {name:13} {r['outage_s']:6.3f} s  lost {r['lost']}  alone {r['alone']}  overlap {r['overlap_ms']:.0f} ms")
         except Failure:
             c.keep()
             out(f"logs: {c.scratch.path}")
@@ -96,7 +96,7 @@ def summary(runs):
         "median_s": round(statistics.median(times), 3), "min_s": min(times), "max_s": max(times), "runs": len(times),
         "joined_median_s": round(statistics.median(r["joined_s"] for r in runs), 2),
         "acknowledged": sum(r["acknowledged"] for r in runs), "lost": sum(r["lost"] for r in runs),
-        "overlap_ms": max(r["overlap_ms"] for r in runs),
+        "alone": sum(r["alone"] for r in runs), "overlap_ms": max(r["overlap_ms"] for r in runs),
     }
 
 
@@ -242,6 +242,10 @@ def measure_core(o):
 
 # ---- judging ----
 
+def acknowledged_alone(outage: dict) -> int:
+    return sum(s["alone"] for setup, steps in outage.items() if not setup.endswith("/single") for s in steps.values())
+
+
 def judge(data, budgets):
     """[(what, measured, bound, ok)]"""
     rows = []
@@ -256,6 +260,7 @@ def judge(data, budgets):
     if outage:
         every = [s for steps in outage.values() for s in steps.values()]
         at_most("acknowledged writes lost", sum(s["lost"] for s in every), budgets["lost"])
+        at_most("writes acknowledged without a standby", acknowledged_alone(outage), budgets["alone"])
         at_most("two members writable", max(s["overlap_ms"] for s in every), budgets["overlap_ms"], " ms")
     memory = data.get("memory") or {}
     if memory:
@@ -291,7 +296,8 @@ def outage_table(outage):
             "| | " + " | ".join(outage) + " |", "|---" * (len(outage) + 1) + "|",
             *[f"| {what} | " + " | ".join(range_of(found[step], budgets()["outage_s"].get(setup, {}).get(step)) if step in found else ""
                                           for setup, found in outage.items()) + " |" for step, what in TITLES.items()], "",
-            f"Of {sum(s['acknowledged'] for s in every):,} acknowledged writes, {sum(s['lost'] for s in every)} were lost. Two members were writable for "
+            f"Of {sum(s['acknowledged'] for s in every):,} acknowledged writes, {sum(s['lost'] for s in every)} were lost, and "
+            f"{acknowledged_alone(outage)} of those in clusters of three waited for no standby. Two members were writable for "
             f"{max(s['overlap_ms'] for s in every):.0f} ms." + (f" When the dead machine returned, writes paused for at most {max(back):.2f} s." if back else ""), ""]
 
 

@@ -258,6 +258,7 @@ void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
       break;
     case Kind::kTask:
       if (job.task_done) job.task_done(outcome.status);
+      if (job.task == EngineTask::kRestart) restarted_at_ = loop_->Now();
       tracker_.Reset();
       probe_due_ = !stopped_;
       break;
@@ -284,6 +285,7 @@ void EngineRunner::EvaluateProbe(DbReport report, MonoTime ended) {
   // Engines report traffic only while the stream exists, so keep the last time after it breaks: suspicion
   // requires both the lock and the stream to be silent for election.suspicion.
   report.stream_at = std::max(report.stream_at, last_.stream_at);
+  report.restarted_at = restarted_at_;
   last_ = report;
   sink_.report(std::move(report));
 }

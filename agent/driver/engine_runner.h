@@ -154,6 +154,7 @@ class EngineRunner {
 
   health::Tracker tracker_;
   election::DbReport last_;
+  MonoTime restarted_at_;
   ShimFacts shim_;
   // The shim reported that no database process runs, and no job may have started one since.
   bool gone_ = false;

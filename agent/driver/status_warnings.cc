@@ -188,8 +188,8 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
              ToString(v->durability.requested) +
              " was requested. If this lasts, check that the replicas are streaming, and run `mainstay why`.");
   }
-  if (v->durability.in_force == election::Durability::kGuarded && s.view != nullptr &&
-      s.view->voters.empty() && s.lead && v->members.size() > 1 && !bootstraps) {
+  if (v->durability.in_force != election::Durability::kAsync && s.view != nullptr && s.view->voters.empty() &&
+      s.lead && v->members.size() > 1 && !bootstraps) {
     warn(Topic::kFailover,
          "No replica acknowledges writes: a failover now would need an administrator. Bring a replica back.");
   }

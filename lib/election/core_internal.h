@@ -106,13 +106,28 @@ struct SyncStep {
   int32_t freeze = 0;
   Durability durability = Durability::kGuarded;
 };
+// Until then a primary that has just opened or restarted waits for its standbys.
+MonoTime AttachDeadline(const State& s);
 bool SafeSets(int32_t k, int32_t q, const std::vector<Name>& voters, const std::vector<Name>& names);
 SyncStep NextSyncStep(const State& s, MonoTime now);
+bool VotersSettled(const State& s,
+                   const Record& r);    // all have caught up, and know that they stream in this term
 SyncNames OpeningSync(const State& s);  // the sync set that a database is opened with
 std::vector<Member> SyncPeers(const State& s);
 // Changes whenever the database's standby names must be set again:
 // they contain the epoch and each standby's data identity.
 std::string SyncKey(const Name& self, Epoch epoch, const SyncNames& sync, const std::vector<Member>& members);
+
+// ---- the first standbys of a term (term_start.cc), rule S8 ----
+inline constexpr char kShutdownRequest[] = "shutdown";  // as Pending::id
+// Give `r`, which begins a term, its voters: the members that the attempt has frozen or that handed over; or, if the
+// holder stays, those that streamed. None of these may have more than `offset`.
+void NameFrozenVoters(const Context& c, Record* r);
+void NameStreamingVoters(const Context& c, uint64_t offset, Record* r);
+void EndTermStart(const State& s, Record* r);  // by a holder that has opened
+MonoTime VotersAwaitedUntil(const State& s, MonoTime now);
+bool VoterCounts(const State& s, const Name& name, const Position& p);  // a voter, on the holder's log (S6)
+bool HasEarlierWrites(const Record& r, const Position& p);              // all from before Record::start
 
 // ---- a dead node (dead_node.cc) ----
 void IngestNodeProbed(Context& c, const NodeProbed& e);
@@ -120,11 +135,15 @@ bool NodeIsSilent(const State& s);              // this member's opinion, which 
 bool NodeIsDead(const State& s, MonoTime now);  // for long enough, and the others agree
 
 // ---- taking over (takeover.cc, takeover_decision.cc), rules Q1-Q4, S5-S7 ----
+// A takeover is also blocked while the primary is alive: hence the condition.
+inline constexpr char kWaitOrAcceptLoss[] =
+    "; if the primary is down, bring the missing members back or run `mainstay failover --accept-loss`";
 const TakeoverDecision& DecideTakeover(const Context& c);
 // The record names this member, and the local data are those with which its term was to begin.
 bool UnopenedMine(const State& s);
-bool NeverOpened(const State& s);   // the local data belong to no term: empty, or only bootstrapped
-bool SelfComplete(const State& s);  // this member has every acknowledged write
+bool NeverOpened(const State& s);        // the local data belong to no term: empty, or only bootstrapped
+bool SelfComplete(const State& s);       // this member has every acknowledged write
+bool MayHaveEveryWrite(const State& s);  // judged by its lineage, before a freeze
 bool MayLead(const State& s, MonoTime now);
 // Why this member may attempt a takeover now; nullopt if it may not.
 std::optional<Cause> TakeoverCause(const State& s, MonoTime now, MonoTime* since);

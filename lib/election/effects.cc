@@ -74,7 +74,7 @@ Record NextRecord(const Context& c) {
   if (r.cluster_id.empty()) r.cluster_id = c.s.db.system_id;
   // A primary's epoch also rises without another opening (holder.recreate, primary.raise).
   const bool open = c.s.lead && c.s.open_epoch != 0 && (c.s.open_epoch == r.epoch || c.s.db.writable);
-  if (open) r.base = c.s.memory.lineage;
+  if (open && !r.start) r.base = c.s.memory.lineage;
   // A hung in-memory database may keep the lock (MustNotKill), so lasting for a lease proves nothing by itself.
   const bool proven = !c.set().volatile_data || c.s.db.verdict == Verdict::kOk;
   if (open && proven && c.now - c.s.opened_at >= LeaseWait(c.s)) r.failed_openings.clear();
@@ -90,6 +90,7 @@ Record NewTerm(Context& c, Epoch epoch) {
   r.epoch = epoch;
   r.voters.clear();
   r.freeze = 0;
+  EndTermStart(c.s, &r);
   r.history.push_back(HistoryEntry{r.epoch, r.holder_name, c.s.last_reason, 0});
   if (r.history.size() > kMaxHistory) r.history.erase(r.history.begin());
   c.s.memory.max_epoch = std::max(c.s.memory.max_epoch, epoch);

@@ -66,6 +66,7 @@ void IngestDb(Context& c, const DbReport& e) {
     }
     it->streaming = b.streaming;
     it->flushed = b.flushed;
+    if (b.streaming) it->streamed_at = c.now;
   }
   s.first_look = std::min(s.first_look, e.offset);
   for (auto& h : s.standbys) h.reached = h.streaming ? UINT64_MAX : std::min(h.reached, e.offset);

@@ -163,8 +163,9 @@ void IngestPeer(Context& c, const PeerReport& e) {
     it = s.peers.insert(it, Peer{});
   }
   if (!PeerFresh(s, *it, c.now)) it->since = c.now;
-  // The record does not change when upgraded data open, and in `strict` writes wait for this member.
-  if (e.leads && e.db_running && !it->report.db_running && HasFormerData(s)) {
+  // The record does not change when such a term's database opens, and its commits wait for this member.
+  const bool opened = e.leads && e.db_running && (e.lock_changed || !it->report.db_running);
+  if (opened && (HasFormerData(s) || (Present(s) && s.view->start))) {
     s.engine_failures = 0;
     s.engine_retry = std::min(s.engine_retry, c.now);
   }

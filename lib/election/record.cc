@@ -9,12 +9,12 @@
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
 #include "lib/election/site_json.h"
+#include "lib/election/sync_json.h"
 #include "lib/election/upgrade_json.h"
 
 namespace mainstay::election {
 namespace {
 
-constexpr size_t kMaxNameBytes = 40;
 constexpr size_t kMaxTextBytes = 1024;   // identities, addresses, ids
 constexpr size_t kMaxReasonBytes = 256;  // truncated when written; display only
 constexpr size_t kMaxLeaderBytes = 16 * 1024;
@@ -81,9 +81,8 @@ OrderedJson StateJson(const Record& r) {
                      {"base", r.base},
                      {"change", r.change},
                      {"lease_ms", LeaseMs(r)},
-                     {"durability", ToString(r.durability)},
-                     {"voters", r.voters},
-                     {"freeze", r.freeze}};
+                     {"durability", ToString(r.durability)}};
+  PutSyncSet(r, &out);
   out["members"] = ToJsonArray(r.members);
   if (r.paused) out["paused"] = true;
   if (r.pending) out["pending"] = {{"id", r.pending->id}, {"target", r.pending->target}};
@@ -177,16 +176,6 @@ absl::Status ReadMembers(const JsonView& from, Record* out) {
   }
   std::sort(out->members.begin(), out->members.end(),
             [](const Member& a, const Member& b) { return a.name < b.name; });
-  MAINSTAY_ASSIGN_OR_RETURN(out->voters, from.Strings("voters", kMaxMembers, kMaxNameBytes));
-  for (const Name& name : out->voters) {
-    if (!IsValidName(name)) return from.Wrong("voters", "names of a-z, 0-9 and -");
-  }
-  std::sort(out->voters.begin(), out->voters.end());
-  if (std::adjacent_find(out->voters.begin(), out->voters.end()) != out->voters.end()) {
-    return from.Wrong("voters", "each name once");
-  }
-  MAINSTAY_ASSIGN_OR_RETURN(const int64_t freeze, from.Int("freeze", 0, kMaxMembers));
-  out->freeze = static_cast<int32_t>(freeze);
   return absl::OkStatus();
 }
 
@@ -254,6 +243,7 @@ absl::Status ReadState(const JsonView& from, Record* out) {
   out->lease = std::chrono::milliseconds(lease_ms);
   MAINSTAY_ASSIGN_OR_RETURN(out->durability, ReadDurability(from, "durability"));
   MAINSTAY_RETURN_IF_ERROR(ReadMembers(from, out));
+  MAINSTAY_RETURN_IF_ERROR(ReadSyncSet(from, out));
   MAINSTAY_RETURN_IF_ERROR(ReadRequests(from, out));
   MAINSTAY_ASSIGN_OR_RETURN(out->site, ReadSite(from));
   MAINSTAY_ASSIGN_OR_RETURN(out->upgrade, ReadUpgrade(from));

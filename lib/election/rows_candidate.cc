@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/election/rows_internal.h"
+#include "lib/election/takeover_internal.h"
 
 namespace mainstay::election {
 namespace {
@@ -64,7 +65,9 @@ void ActTake(Context& c) {
   if (s.lock == LockView::kAbsent && !sync && !InjectedBug(Bug::kCreateNow) && !InjectedBug(Bug::kWaitCreate))
     s.probation.emplace();
   s.memory.max_epoch = std::max(s.memory.max_epoch, s.attempt.epoch);
-  Acquire(c, AcquiredRecord(c), /*in_place=*/false);
+  Record r = AcquiredRecord(c);
+  NameFrozenVoters(c, &r);
+  Acquire(c, std::move(r), /*in_place=*/false);
 }
 
 bool PeerIsAhead(const Context& c) { return DecideTakeover(c).choice == TakeoverDecision::kYield; }
@@ -77,7 +80,9 @@ void ActYield(Context& c) {
   s.yielded.times++;
   c.out.push_back(Notify{v.best, false, true});
   SetPhase(c, Phase::kReplica);
-  s.next_attempt = c.now + c.set().freeze_wait;
+  // Each freeze delays the others' attempts. If the chosen member does not take over, as an older agent may not
+  // in a young term, leave a gap for the holder to return in.
+  s.next_attempt = c.now + c.set().freeze_wait * (s.yielded.times > kMostYields ? 4 : 1);
   s.frozen_since = c.now;
   RefuseFailoverIfBehind(c);
 }
@@ -162,6 +167,26 @@ void ActNoMemberHasData(Context& c) {
     const bool asked = p != nullptr && PeerFresh(c.s, *p, c.now);
     c.facts += (c.facts.empty() ? "" : ", ") + m.name + (asked ? " has no data" : " is unreachable");
   }
+}
+
+// This member begins no takeover, so no blocked attempt would say why the cluster waits. Reported once per version
+// of the record, after the members that can take over have had their turn.
+bool LacksThisTerm(const Context& c) {
+  const State& s = c.s;
+  if (!c.set().database || c.set().volatile_data || !Present(s) || !s.db_known || s.db.empty) return false;
+  if (s.shutdown || s.view->paused || s.view->cluster_id.empty() || s.reported.no_data == s.version)
+    return false;
+  const bool led = std::any_of(s.peers.begin(), s.peers.end(),
+                               [&](const Peer& p) { return PeerFresh(s, p, c.now) && p.report.leads; });
+  return !led && c.now >= s.seen_at + LeaseWait(s) + c.set().freeze_wait * 2 && !MayHaveEveryWrite(s);
+}
+
+void ActLacksThisTerm(Context& c) {
+  State& s = c.s;
+  s.reported.no_data = s.version;
+  c.facts = c.set().self.name + " has not streamed from " + s.view->holder_name + " since epoch " +
+            std::to_string(s.view->base) + " began, so it may lack acknowledged writes" + kWaitOrAcceptLoss;
+  s.attempt.verdict = c.facts;
 }
 
 }  // namespace mainstay::election

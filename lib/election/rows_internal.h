@@ -196,6 +196,8 @@ bool SyncDatabase(const Context& c);
 void ActSyncDatabase(Context& c);
 bool SyncRecord(const Context& c);
 void ActSyncRecord(Context& c);
+bool SyncSettled(const Context& c);
+void ActSyncSettled(Context& c);
 
 // rows_join.cc
 bool Joined(const Context& c);
@@ -234,6 +236,8 @@ void ActBootstrapAgain(Context& c);
 // rows_candidate.cc
 bool NoMemberHasData(const Context& c);
 void ActNoMemberHasData(Context& c);
+bool LacksThisTerm(const Context& c);
+void ActLacksThisTerm(Context& c);
 bool LockChanged(const Context& c);
 void ActLockChanged(Context& c);
 bool CanTakeLock(const Context& c);

@@ -53,13 +53,15 @@ void ActRelease(Context& c) {
   // A cluster that was bootstrapped and never opened is not this cluster yet: others may bootstrap theirs.
   if (s.db.unopened && r.cluster_id == s.db.system_id) r.cluster_id.clear();
   r.release.final = end.value_or(Position{});
+  // The log has not grown since the term began, so the members of the term before may take over too.
+  if (end && r.start && end->offset == r.start->offset) r.base = std::min(r.base, r.start->former_base);
   if (s.demotion->failed_early) r.failed_openings.push_back(c.set().self.name);
   if (r.failed_openings.size() > kMaxFailedOpenings) r.failed_openings.erase(r.failed_openings.begin());
   if (AdminIs(s, AdminKind::kSwitchover)) {
     r.pending = Pending{s.admin->id, s.admin->target};
     if (s.admin->undoes && r.upgrade.held == s.admin->target) r.upgrade.step = Upgrade::Step::kUndoing;
   } else if (end && !r.paused && !s.demotion->successor.empty()) {  // a named one would ignore the pause
-    r.pending = Pending{"shutdown", s.demotion->successor};
+    r.pending = Pending{kShutdownRequest, s.demotion->successor};
   }
   c.facts = end ? "the log ends at " + std::to_string(end->offset) : "the end of the log is not proven";
   Write(c, std::move(r), Purpose::kRelease);

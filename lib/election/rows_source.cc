@@ -86,6 +86,7 @@ void ActSiteTerm(Context& c) {
   Record r = NewTerm(c, site.since);
   r.site = site;
   r.durability = site.following ? Durability::kAsync : WantedDurability(s);
+  NameStreamingVoters(c, site.end, &r);
   c.facts += site.following ? ", following" : ", accepting writes";
   Write(c, std::move(r), Purpose::kAcquire);
 }

@@ -52,8 +52,20 @@ void ActSyncRecord(Context& c) {
   r.voters = std::move(step.voters);
   r.freeze = step.freeze;
   r.durability = step.durability;
+  if (r.start) r.start->covered = true;  // S3
+  if (r.voters.empty() || VotersSettled(c.s, r)) EndTermStart(c.s, &r);
   c.facts = "voters " + NamesText(r.voters) + ", freeze " + std::to_string(r.freeze) + ", durability " +
             ToString(r.durability);
+  Write(c, std::move(r), Purpose::kRenew);
+}
+
+bool SyncSettled(const Context& c) {
+  return MayChangeSyncSet(c) && c.s.view->start && MayWrite(c) && VotersSettled(c.s, *c.s.view);
+}
+
+void ActSyncSettled(Context& c) {
+  Record r = NextRecord(c);
+  EndTermStart(c.s, &r);
   Write(c, std::move(r), Purpose::kRenew);
 }
 

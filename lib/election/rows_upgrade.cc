@@ -124,6 +124,7 @@ void ActCommitUpgrade(Context& c) {
   u.since = r.base = r.epoch;
   u.end = s.demotion->log_end->offset;
   u.held = MemberToHold(c);
+  NameStreamingVoters(c, u.end + 1, &r);  // only upgraded data reach beyond the former log
   c.facts += ", " + Versions(u) + (u.held.empty() ? "" : "; " + u.held + " keeps the former data");
   Write(c, std::move(r), Purpose::kAcquire);
   if (InjectedBug(Bug::kEarlySwap)) StartEngine(c, EngineOp::kSwapUpgraded, s.view->epoch);

@@ -72,6 +72,18 @@ bool Covered(const State& s, const Names& voters, int32_t q) {
   return lacking < q;
 }
 
+// A voter that answers has not streamed since the database opened or restarted, and still has time to attach.
+bool AwaitsVoter(const State& s, MonoTime now) {
+  if (now >= AttachDeadline(s)) return false;
+  return std::any_of(s.view->voters.begin(), s.view->voters.end(), [&](const Name& v) {
+    const Peer* p = FindPeer(s, v);
+    const auto h =
+        std::find_if(s.standbys.begin(), s.standbys.end(), [&](const auto& b) { return b.name == v; });
+    const bool attached = h != s.standbys.end() && h->streamed_at > s.db.restarted_at;
+    return !attached && Eligible(s, v) && p != nullptr && PeerFresh(s, *p, now) && !p->report.empty;
+  });
+}
+
 SyncStep Database(Names names, int32_t k) {
   SyncStep step;
   step.kind = SyncStep::kDatabase;
@@ -145,11 +157,21 @@ bool SafeSets(int32_t k, int32_t q, const Names& voters, const Names& names) {
   return k + q > Size(Union(voters, names));
 }
 
+MonoTime AttachDeadline(const State& s) { return std::max(s.opened_at, s.db.restarted_at) + s.set->lease; }
+
+bool VotersSettled(const State& s, const Record& r) {
+  const auto knows = [&](const Name& v) {
+    return KnowsItStreams(s, v) && FindPeer(s, v)->report.position.lineage >= s.memory.lineage;
+  };
+  return std::all_of(r.voters.begin(), r.voters.end(), knows) && Covered(s, r.voters, r.freeze);
+}
+
 SyncStep NextSyncStep(const State& s, MonoTime now) {
   const Durability wanted = WantedDurability(s);
   if (wanted == Durability::kAsync) return ToAsync(s);
   const Names target = Target(s, now);
   const int32_t want = s.set->sync_count;
+  if (Size(target) < want && AwaitsVoter(s, now)) return {};
   if (target.empty() || (wanted == Durability::kStrict && Size(target) < want)) return ToAlone(s, wanted);
   return ToTarget(s, target, std::min(want, Size(target)), wanted);
 }

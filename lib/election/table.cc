@@ -287,6 +287,9 @@ const Row kRows[] = {
     {"sync.record", In(Phase::kPrimary),
      "the sync set changed and the voters have everything acknowledged so far",
      "Write the new sync set into the record.", "", false, SyncRecord, ActSyncRecord},
+    // From now on the voters count by their lineage alone (S8).
+    {"sync.settled", In(Phase::kPrimary), "the term's first voters have caught up and know the new epoch",
+     "Remove the term's first position from the record.", "", true, SyncSettled, ActSyncSettled},
     // Addresses, tags and new members, without waiting for the next renewal.
     {"primary.members", In(Phase::kPrimary), "a member joined or changed",
      "Write the members into the record.", "", true, MembersChanged, ActRenew},
@@ -350,6 +353,10 @@ const Row kRows[] = {
      "every member that could try has failed to open its database, one after the other",
      "No member can open its database: wait longer before the next one tries.", "", false, OpeningsFail,
      ActOpeningsFail},
+    {"replica.outdated", In(Phase::kReplica),
+     "the lock is free, and this member has not streamed in the last term",
+     "Do not take over: this member has none of the last primary's writes.", "", false, LacksThisTerm,
+     ActLacksThisTerm},
     // A watch may be silent although the lock is renewed.
     {"replica.confirm", In(Phase::kReplica), "a takeover seems due", "Read the lock again before acting.", "",
      true, ConfirmFirst, SendRead},

@@ -132,6 +132,14 @@ bool SelfComplete(const State& s) {
   return r.release.released && r.release.complete && mine.offset >= r.release.final.offset;
 }
 
+bool MayHaveEveryWrite(const State& s) {
+  if (HasFormerData(s)) return Undoes(s);  // U2: such data lack every write since the upgrade
+  const Position mine = OwnPosition(s);
+  const std::optional<TermStart>& start = s.view->start;
+  const bool of_term_before = start && mine.lineage >= start->former_base && mine.lineage < s.view->epoch;
+  return OnLineage(s, mine) || VoterCounts(s, s.set->self.name, mine) || of_term_before || UnopenedMine(s);
+}
+
 bool MayLead(const State& s, MonoTime now) {
   const Settings& set = *s.set;
   if (set.self.no_failover || s.memory.fenced || s.shutdown || s.lead) return false;
@@ -141,11 +149,9 @@ bool MayLead(const State& s, MonoTime now) {
   if (!set.database) return true;
   if (s.db.empty || !s.db_known) return false;
   if (s.lock != LockView::kPresent) return true;
-  // U2: such data lack every write since the upgrade.
-  if (HasFormerData(s)) return Undoes(s) || (now < s.forced_until && s.forced_loss);
   // With in-memory data the last term's data may be gone everywhere; DecideTakeover handles that.
   if (set.volatile_data) return true;
-  return OnLineage(s, OwnPosition(s)) || UnopenedMine(s) || (now < s.forced_until && s.forced_loss);
+  return MayHaveEveryWrite(s) || (now < s.forced_until && s.forced_loss);
 }
 
 std::optional<Cause> TakeoverCause(const State& s, MonoTime now, MonoTime* since) {
@@ -252,12 +258,13 @@ Record AcquiredRecord(const Context& c) {
   r.holder = s.set->identity;
   r.holder_name = s.set->self.name;
   r.epoch = s.attempt.epoch;
-  // The new term's log begins when its database opens (NextRecord then raises the base). Until then the term
-  // has no acknowledged write, and the last term's members still count.
+  // Without voters, the new term's log begins when its database opens (NextRecord then raises the base). Until
+  // then the term has no acknowledged write, and the last term's members still count.
   if (s.attempt.cause == Cause::kLost || s.view == nullptr) r.base = s.memory.lineage;
   if (s.admin.has_value() && s.admin->kind == AdminKind::kResume) r.paused = false;
   r.voters.clear();
   r.freeze = 0;
+  r.start.reset();
   r.pending.reset();
   r.release = Release{};
   NoteTakenData(s, &r);

@@ -4,137 +4,10 @@
 #include <functional>
 #include <utility>
 
-#include "lib/election/core_internal.h"
+#include "lib/election/takeover_internal.h"
 
 namespace mainstay::election {
 namespace {
-
-// Sort key of a log: its lineage (if `by_lineage`), then its length.
-std::pair<Epoch, uint64_t> Log(const FreezeAnswered& a, bool by_lineage) {
-  return {by_lineage ? a.position.lineage : 0, a.position.offset};
-}
-
-// `least`: the smallest replay backlog among the members with the longest log.
-bool Better(const State& s, const FreezeAnswered& a, const FreezeAnswered& b, bool by_lineage,
-            uint64_t least) {
-  if (Log(a, by_lineage) != Log(b, by_lineage)) return Log(a, by_lineage) > Log(b, by_lineage);
-  // Members with a full volume go last, then those that recently failed to open their database.
-  if (a.full != b.full) return b.full;
-  const size_t failed_a = FailedOpenings(s, a.from), failed_b = FailedOpenings(s, b.from);
-  if (failed_a != failed_b) return failed_a < failed_b;
-  const auto more = [least](const FreezeAnswered& m) { return m.to_replay - std::min(least, m.to_replay); };
-  if ((more(a) > kReplaySlack) != (more(b) > kReplaySlack)) return more(b) > kReplaySlack;
-  auto priority = [&](const Name& n) {
-    if (n == s.set->self.name) return s.set->self.priority;
-    const Peer* p = FindPeer(s, n);
-    return p == nullptr ? 0 : p->report.self.priority;
-  };
-  if (priority(a.from) != priority(b.from)) return priority(a.from) > priority(b.from);
-  // The other member may not know that the record is lost, so the candidate wins the tie.
-  if (by_lineage && (a.from == s.set->self.name) != (b.from == s.set->self.name))
-    return a.from == s.set->self.name;
-  // Compare in coarse steps, so that momentary differences decide nothing.
-  constexpr uint64_t kStep = kReplaySlack / 16;
-  if (more(a) / kStep != more(b) / kStep) return more(a) < more(b);
-  return a.from < b.from;
-}
-
-bool NoFailover(const State& s, const Name& n) {
-  if (n == s.set->self.name) return s.set->self.no_failover;
-  if (const Peer* p = FindPeer(s, n); p != nullptr) return p->report.self.no_failover;
-  const Member* m = s.view == nullptr ? nullptr : s.view->FindMember(n);
-  return m != nullptr && m->no_failover;
-}
-
-// All answers, including this member's own.
-std::vector<FreezeAnswered> Answers(const State& s) {
-  std::vector<FreezeAnswered> all = s.attempt.answers;
-  if (s.attempt.self_frozen) {
-    FreezeAnswered me;
-    me.from = s.set->self.name;
-    me.epoch = s.attempt.epoch;
-    me.frozen = true;
-    me.position = s.frozen_at;
-    me.to_replay = s.db.to_replay;
-    me.full = s.db.full;
-    me.prior_history = s.db.prior_history;
-    all.push_back(std::move(me));
-  }
-  return all;
-}
-
-std::string DescribeAnswers(const std::vector<FreezeAnswered>& answers) {
-  std::string out;
-  for (const FreezeAnswered& a : answers) {
-    if (!out.empty()) out += ", ";
-    out += a.from;
-    out += a.frozen
-               ? " frozen at " + std::to_string(a.position.lineage) + ":" + std::to_string(a.position.offset)
-               : " refused (" + a.refusal + ")";
-  }
-  return out.empty() ? "nobody answered" : out;
-}
-
-// Stop yielding to a member that is not ahead after this many attempts. It may be unable to reach the lock,
-// which this candidate has just read.
-constexpr int kMostYields = 3;
-bool WaitedEnough(const State& s, const FreezeAnswered& best, bool by_lineage,
-                  const std::vector<const FreezeAnswered*>& counted) {
-  if (s.yielded.times < kMostYields || s.yielded.to != best.from || s.yielded.version != s.version)
-    return false;
-  const Name& self = s.set->self.name;
-  return !s.set->self.no_failover && std::any_of(counted.begin(), counted.end(), [&](const auto* a) {
-    return a->from == self && a->position.offset == best.position.offset &&
-           (!by_lineage || a->position.lineage == best.position.lineage);
-  });
-}
-
-// The best of `able`: the longest log, then the tie-breakers of Better().
-const FreezeAnswered* BestRanked(const State& s, const std::vector<const FreezeAnswered*>& able,
-                                 bool by_lineage) {
-  std::pair<Epoch, uint64_t> longest;
-  for (const FreezeAnswered* a : able) longest = std::max(longest, Log(*a, by_lineage));
-  uint64_t least = UINT64_MAX;
-  for (const FreezeAnswered* a : able)
-    if (Log(*a, by_lineage) == longest) least = std::min(least, a->to_replay);
-  return *std::min_element(able.begin(), able.end(), [&](const auto* a, const auto* b) {
-    return Better(s, *a, *b, by_lineage, least);
-  });
-}
-
-// Picks the best of `counted`: this member takes over if it is the best, and yields otherwise. `by_lineage`:
-// the members may have different histories. For in-memory data the lineage is the term that the data belong
-// to (DbReport::term), so the newest lineage wins, then the longest log, like Raft's last term and index.
-// What an older term wrote after the next one opened does not count.
-TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers, bool by_lineage,
-                      const std::vector<const FreezeAnswered*>& counted) {
-  std::vector<const FreezeAnswered*> able;
-  const bool ranked = by_lineage || s.set->volatile_data;
-  uint64_t longest = 0;
-  std::pair<Epoch, uint64_t> newest;
-  for (const FreezeAnswered* a : counted) {
-    longest = std::max(longest, a->position.offset);
-    newest = std::max(newest, {a->position.lineage, a->position.offset});
-    // Lineage 0 with data: a new cluster that was never opened; eligible if no member has more.
-    if (!NoFailover(s, a->from) && (a->position.lineage != 0 || a->position.offset != 0)) able.push_back(a);
-  }
-  if (able.empty())
-    return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + DescribeAnswers(answers)};
-  const FreezeAnswered* best = BestRanked(s, able, ranked);
-  // Offsets of different lineages are not comparable, so the winner needs the longest log of the newest one.
-  const bool stands = SyncMode(s) || !by_lineage || NewerDataMayExist(s);
-  const bool behind = ranked ? stands && std::pair(best->position.lineage, best->position.offset) < newest
-                             : best->position.offset < longest;
-  if (behind)
-    return {TakeoverDecision::kBlocked, "",
-            "the most up-to-date member is not eligible as primary: " + DescribeAnswers(answers)};
-  if (InjectedBug(Bug::kNotBest)) return {TakeoverDecision::kTake, s.set->self.name, "any"};
-  if (best->from == s.set->self.name) return {TakeoverDecision::kTake, best->from, DescribeAnswers(answers)};
-  if (WaitedEnough(s, *best, ranked, counted))
-    return {TakeoverDecision::kTake, s.set->self.name,
-            best->from + " had priority but did not take over; " + DescribeAnswers(answers)};
-  return {TakeoverDecision::kYield, best->from, DescribeAnswers(answers)};
-}
 
 // Without a sync set, any member may have the newest writes. One that must replay its log to learn where it
 // ends may be ahead of all others, so wait for it for up to six leases.
@@ -181,10 +54,6 @@ TakeoverDecision DecidePrior(const State& s, const std::vector<FreezeAnswered>& 
               "failover MEMBER --accept-loss. The others move their files aside"};
 }
 
-// A takeover is also blocked while the primary is alive: hence the condition.
-constexpr char kWaitOrAcceptLoss[] =
-    "; if the primary is down, bring the missing members back or run `mainstay failover --accept-loss`";
-
 TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& all, bool over, MonoTime now) {
   std::vector<const FreezeAnswered*> counted;
   for (const FreezeAnswered& a : all)
@@ -224,6 +93,21 @@ TakeoverDecision DecideSole(const State& s, const std::vector<FreezeAnswered>& a
               DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
 }
 
+// No frozen voter has reached the start of the term, so nothing was acknowledged in it. Any member that has the
+// earlier writes will do, such as the primary before (S8).
+TakeoverDecision DecideBeforeStart(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
+  std::vector<const FreezeAnswered*> complete;
+  for (const FreezeAnswered& a : all)
+    if (a.frozen && HasEarlierWrites(*s.view, a.position) && !NoFailover(s, a.from)) complete.push_back(&a);
+  if (s.attempt.answers.size() < s.attempt.asked && !over)
+    return {TakeoverDecision::kWait, "", "waiting for the others"};
+  if (!complete.empty()) return Best(s, all, false, complete);
+  return {TakeoverDecision::kBlocked, "",
+          "no replica had caught up with " + s.view->holder_name + " since it took over at " +
+              std::to_string(s.view->start->offset) + ", so acknowledged writes could be missing (" +
+              DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
+}
+
 TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
   const Record& r = *s.view;
   std::vector<const FreezeAnswered*> counted;
@@ -231,7 +115,7 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
   for (const FreezeAnswered& a : all) {
     if (!r.HasVoter(a.from) && !InjectedBug(Bug::kIgnoreRecord)) continue;
     voters_heard++;
-    if (a.frozen && OnLineage(s, a.position)) counted.push_back(&a);
+    if (a.frozen && (OnLineage(s, a.position) || VoterCounts(s, a.from, a.position))) counted.push_back(&a);
   }
   int32_t need = r.freeze;
   if (InjectedBug(Bug::kFewer)) need--;
@@ -245,6 +129,10 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
                 " required replicas confirmed, so acknowledged writes could be missing (" +
                 DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
   }
+  const bool begun = !r.start || std::any_of(counted.begin(), counted.end(), [&](const auto* a) {
+    return a->position.offset >= r.start->offset;
+  });
+  if (!begun && !InjectedBug(Bug::kNoTermStart)) return DecideBeforeStart(s, all, over);
   return Best(s, all, false, counted);
 }
 
@@ -372,6 +260,8 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
   if (const Name later = OfLaterTerm(s, now); !later.empty() && !forced)
     return {TakeoverDecision::kBlocked, "",
             later + " has data of a later epoch than the record's: " + DescribeAnswers(all)};
+  if (SelfComplete(s) && now < VotersAwaitedUntil(s, now))
+    return {TakeoverDecision::kWait, "", "waiting for the voters"};
   if (SelfComplete(s))
     return {TakeoverDecision::kTake, s.set->self.name,
             "has every write of this term (" + DescribeAnswers(all) + ")"};

@@ -21,6 +21,8 @@ mainstay_cluster_test(torture 60 servers)
 mainstay_script_test(NAME integration_tour COMMAND test_demo.py -v Demo.test_tour LABELS servers TIMEOUT 280)
 mainstay_script_test(NAME integration_tour_redis COMMAND test_demo_redis.py -v DemoRedis.test_tour LABELS servers TIMEOUT 280)
 mainstay_script_test(NAME integration_tour_rabbitmq COMMAND test_demo_rabbitmq.py -v DemoRabbitmq.test_tour LABELS servers TIMEOUT 900)
+# No commit without a standby after a change of the primary, and a second fault just then.
+mainstay_cluster_test(new_primary 600 servers)
 # What `status --check=all` finds in a PostgreSQL cluster, and a restore in place.
 mainstay_cluster_test(green 600 servers)
 # Redis: a restore to a time, across a failover, and in place.

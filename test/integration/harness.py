@@ -40,6 +40,8 @@ class Failure(AssertionError):
 
 
 class Member:
+    bin = None  # the folder of its programs, if they are not the cluster's
+
     def __init__(self, cluster, name):
         self.cluster, self.name = cluster, name
         self.home = os.path.join(cluster.scratch.path, name)
@@ -108,7 +110,7 @@ class Member:
 
     def start_shim(self):
         c = self.cluster
-        argv = [os.path.join(c.bin, "mainstay-shim"), "--socket", self.shim_socket, *self.programs(), "--data-dir", self.data_dir,
+        argv = [os.path.join(self.bin or c.bin, "mainstay-shim"), "--socket", self.shim_socket, *self.programs(), "--data-dir", self.data_dir,
                 "--mode", c.shim_mode, "--path", c.secrets]
         argv += c.shim_options
         if not c.relay:
@@ -123,7 +125,7 @@ class Member:
     def start_agent(self):
         c = self.cluster
         self.write_config()
-        self.agent = procs.Proc(f"{self.name}/agent", [os.path.join(c.bin, "mainstay"), "agent", "--config", self.config_file],
+        self.agent = procs.Proc(f"{self.name}/agent", [os.path.join(self.bin or c.bin, "mainstay"), "agent", "--config", self.config_file],
                                 self.agent_log, user=c.user, scratch=c.scratch, env=c.environment(), **self.outputs("agent"))
 
     def outputs(self, _program):
@@ -411,6 +413,14 @@ class Cluster:
             if s and s.get("role") == "primary" and (s.get("database") or {}).get("writable"):
                 return m
         return None
+
+    def record(self):
+        """The state in the lock; {}: there is none."""
+        try:
+            with open(os.path.join(self.lock_dir, "lock.json"), encoding="utf-8") as f:
+                return json.loads(json.load(f)["state"])
+        except FileNotFoundError:
+            return {}
 
     def statuses(self):
         return {m.name: m.status() for m in self.members if m.running()}

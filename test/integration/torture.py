@@ -3,10 +3,11 @@
 
 Each round is drawn from the seed: servers, agents and shims killed or stopped, members cut off, power cuts of one machine or of all (what was
 not synced is gone; some come back first, in any order), replay that is paused, held up by a report or hundreds of MB behind, switchovers,
-restarts, changed settings, an administrator who accepts a loss. Clients write meanwhile. Then everybody must be well again by itself, and
-after every few rounds what was acknowledged is compared on all members. It ends at the first acknowledged write that is missing, the first
-moment with two writable members, the first cluster that does not heal, the first `status --check=all` that passes while a new client cannot
-write; it keeps the logs and prints the command that repeats the rounds. Backups and restores: ./dev torture --backup --help.
+a second fault in the first two seconds of a term, restarts, changed settings, an administrator who accepts a loss. Clients write meanwhile.
+Then everybody must be well again by itself, and after every few rounds what was acknowledged is compared on all members. It ends at
+the first acknowledged write that is missing, the first moment with two writable members, the first cluster that does not heal, the first
+`status --check=all` that passes while a new client cannot write; it keeps the logs and prints the command that repeats the rounds.
+Backups and restores: ./dev torture --backup --help.
 
 PostgreSQL: every acknowledged row counts; with --durability async a failover may lose some, and they are counted.
 Redis answers before any replica has it: what counts is what WAIT confirmed, and after a power cut of all what was on a disk.

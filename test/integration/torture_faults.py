@@ -13,6 +13,7 @@ from harness import Failure
 from procs import now_ns
 
 ALONE = 60  # seconds until the one member that an administrator chose must lead
+SUCCESSOR = 15  # seconds in which a second fault waits for a new term
 
 
 class Faults:
@@ -129,6 +130,26 @@ class Faults:
 
     def reinit(self, m, _o):
         self.ask(m, "reinit", m.name)
+
+    # ---- a new primary ----
+    def second_fault(self, m, o):
+        def successor():
+            name = self.c.record().get("holder_name", m.name)
+            return name != m.name and self.c[name]
+        since = now_ns()
+        getattr(self, o["first"])(m, {})
+        try:
+            new = self.c.wait("another member takes the lock", successor, SUCCESSOR, 0.005)
+        except Failure:
+            self.say("  the second fault is left out: the primary has not changed")  # it restarted in place, or refused
+            return None
+        time.sleep(o["after"])
+        if o["then"] == "stop_node" and self.world.loses:
+            return None  # as in `spares`
+        back = getattr(self, o["then"])(new, {})
+        if o["first"] == "switchover" and o["then"] in ("kill_node", "power_cut_node"):
+            self.world.survives(new, since)
+        return back
 
     # ---- everybody ----
     def all_die(self, power):

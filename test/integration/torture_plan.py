@@ -22,8 +22,8 @@ BEFORE = {
     "rabbitmq": {"still_network": 4, "memory_alarm": 3},
 }
 # Rounds that hit everybody.
-SCENES = {"postgresql": {"faults": 64, "power_cut": 24, "accept_loss": 12}, "redis": {"faults": 70, "power_cut": 20, "accept_loss": 10},
-          "rabbitmq": {"faults": 85, "power_cut": 15}}
+SCENES = {"postgresql": {"faults": 64, "power_cut": 24, "accept_loss": 12, "second_fault": 25},
+          "redis": {"faults": 70, "power_cut": 20, "accept_loss": 10}, "rabbitmq": {"faults": 85, "power_cut": 15}}
 # RabbitMQ has no primary, and its lock is only for the maintenance. Its nodes notice a silent peer after 5 to 15 s.
 NOT_FOR = {"rabbitmq": ("switchover", "reinit", "cut_lock")}
 SLOWER = {"rabbitmq": 5}
@@ -77,6 +77,13 @@ def accept_loss(rng: random.Random, members: str) -> Step:
                                      "wait": rng.choice((0, 1, 3))})
 
 
+def second_fault(rng: random.Random) -> Step:
+    """The primary changes, and its successor is hit in the first two seconds of its term, mostly at the very start."""
+    return Step("second_fault", "primary", {
+        "first": rng.choice(("switchover", "switchover", "kill_server", "kill_node")), "after": round(2 * rng.random() ** 3, 3),
+        "then": rng.choice(("kill_node", "kill_node", "power_cut_node", "kill_server", "kill_agent", "stop_node", "cut_off"))})
+
+
 def preparation(rng: random.Random, engine: str, members: str, without: tuple) -> list:
     what = choose(rng, BEFORE[engine], without)
     standbys = roles(members)[1:]
@@ -113,6 +120,8 @@ def draw(engine: str, seed: int, number: int, members: str = "abc", without: tup
         return Round(number, (*before, power_cut(rng, members, primary_last)), 0.0)
     if scene == "accept_loss":
         return Round(number, (accept_loss(rng, members),), 0.0)
+    if scene == "second_fault":
+        return Round(number, (second_fault(rng),), rng.choice((0.3, 1, 2)))
     steps = preparation(rng, engine, members, without) if len(members) > 1 and rng.random() < 0.4 else []
     for _ in range(rng.choice((1, 1, 1, 2))):
         what = choose(rng, FAULTS, without)

@@ -140,6 +140,14 @@ class Postgres:
             for wish in (("async",) if o["choice"] % 2 else ()) + (("strict", "guarded")[o["choice"] // 2 % 2], self.durability):
                 self.durability_asked(wish)
 
+    def survives(self, lost, since):
+        """After a switchover all others are there, so they must take over from `lost` by themselves. It has acknowledged nothing alone."""
+        if self.loses or len(self.cluster.members) < 3:
+            return
+        self.cluster.wait_primary(self.heal, other_than=lost)
+        if alone := [a.id for a in self.load.alone() if a.member == lost.name and a.sent > since]:
+            raise Failure(f"{lost.name} acknowledged {len(alone)} writes without a standby, ids {alone[:5]}...\n{self.cluster.describe()}")
+
     # ---- one member leads with what it has ----
     def accept(self, m, asked):
         have = {table: {r[0] for r in m.sql(f"SELECT id FROM {table}", timeout=60)} for table in TABLES}

@@ -8,6 +8,7 @@ A result is {step, outage_s, acknowledged, lost, overlap_ms, primary, why} and m
   acknowledged  writes acknowledged to the writers and probers during the step
   lost          those of them that are missing on any running member after it replayed everything
   overlap_ms    time during which two members acknowledged writes
+  alone         acknowledged writes that waited for no standby
 """
 import datetime
 import time
@@ -57,7 +58,7 @@ class Tour:
             "step": name, "outage_s": round(outage, 3), "acknowledged": len(acks), "lost": lost,
             "overlap_ms": round(overlap_ms(acks), 1), "primary": primary.name, "why": self.why(primary, old, wall),
             "from": old.name, "epoch": status.get("epoch"), "fault_s": round((until - begun) / 1e9, 3),
-            "joined_s": round((joined - begun) / 1e9, 3), "missing": missing,
+            "joined_s": round((joined - begun) / 1e9, 3), "missing": missing, "alone": sum(a.alone for a in acks),
         }
 
     def lost(self, primary, acks):

@@ -23,7 +23,7 @@ import psycopg2.extensions as ext
 
 from procs import now_ns
 
-Ack = namedtuple("Ack", "sent acked member timeline id source")
+Ack = namedtuple("Ack", "sent acked member timeline id source alone", defaults=(False,))  # alone: it waited for no standby
 # An acknowledgement may be noticed late by a busy client: what is later than the other member's first by less than this, and
 # was not sent after it, proves nothing.
 NOTICE_NS = 200_000_000
@@ -74,8 +74,9 @@ class Load:
     """Starts threads at start(), ends them at stop(). `targets`: {member name: dsn}; may change by add()."""
 
     TIMELINE = "('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int"
-    WRITE = f"INSERT INTO mainstay_rows (id, member, timeline) VALUES (%s, %s, {TIMELINE}) RETURNING timeline"
-    PROBE = f"INSERT INTO mainstay_probe (id, member) VALUES (%s, %s) RETURNING {TIMELINE}"
+    ALONE = "current_setting('synchronous_standby_names') = ''"
+    WRITE = f"INSERT INTO mainstay_rows (id, member, timeline) VALUES (%s, %s, {TIMELINE}) RETURNING timeline, {ALONE}"
+    PROBE = f"INSERT INTO mainstay_probe (id, member) VALUES (%s, %s) RETURNING {TIMELINE}, {ALONE}"
 
     def __init__(self, targets, writers=2, pause=0.004, probe_pause=0.03, probers=True, hold=30.0, ids=None, attempted=None):
         self.targets, self.writers, self.pause, self.probe_pause = dict(targets), writers, pause, probe_pause
@@ -126,7 +127,7 @@ class Load:
         if session.warned():
             self.warned.append(ident)
         else:
-            acks.append(Ack(sent, acked, member, rows[0][0], ident, source))
+            acks.append(Ack(sent, acked, member, rows[0][0], ident, source, rows[0][1]))
 
     def _connect(self, dsn, timeout=2.0):
         try:
@@ -188,6 +189,10 @@ class Load:
     # ---- questions ----
     def acknowledged(self):
         return len(self.write_acks) + len(self.probe_acks) + len(self.fresh_acks)
+
+    def alone(self):
+        """The acknowledgements that waited for no standby."""
+        return [a for a in self.write_acks + self.probe_acks + self.fresh_acks if a.alone]
 
     def last_ack(self):
         """(time, member) of the last acknowledged write of a writer."""

@@ -146,6 +146,7 @@ void World::OpenDb(int m, Epoch epoch, const SyncConfig& cfg) {
   Replay(m);
   d.epoch = d.term = epoch;
   d.term_from = d.log.end;
+  d.opened_at = now_;
   d.cfg = cfg;
   d.unsettled = false;
   d.acked = 0;
@@ -238,6 +239,7 @@ void World::Write(int m, uint32_t gen) {
 void World::Release(int p, const SyncConfig& cfg) {
   const Database& d = nodes_[p].db;
   if (!d.running || !d.writable) return;
+  CheckAlone(p, cfg);
   if (cfg.k == 0) return Acknowledge(p, d.log.end);
   uint64_t at[kMaxNodes];
   int c = 0;

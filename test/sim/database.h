@@ -97,7 +97,8 @@ struct Database {
   Epoch opening = 0;  // it was told to open under that epoch, and does when its log is replayed
   bool opens_branch = false;
   SyncConfig opens_with;
-  Epoch epoch = 0;          // under which it is open as primary
+  Epoch epoch = 0;  // under which it is open as primary
+  int64_t opened_at = 0;
   SyncConfig cfg, old_cfg;  // old: what walsenders and backends that have not reread use
   bool unsettled = false, backends_reread = true;
   // standby side

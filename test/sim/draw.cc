@@ -186,6 +186,7 @@ Plan MakePlan(uint64_t seed, const std::string& name) {
   }
   DrawStorage(seed, f, &p);
   if (f.upgrades) DrawUpgrades(seed, &p);
+  if (f.mixed) p.older = ends.Below(1u << p.members);
   p.source = f.source;
   for (Fault& x : p.faults) {
     if (p.source == kMainstaySource) x.site = static_cast<int>(ends.Below(2));

@@ -70,6 +70,7 @@ void World::Strike(int index) {
   struck_n_[index] = static_cast<int8_t>(n);
   stats_.faults++;
   Trace(m, "FAULT %s for %d ms (other %s)", ToString(f.kind), f.dur_ms, nodes_[n].name.c_str());
+  Disturb(f, m);
   Begin(f, m, n);
   if (f.dur_ms > 0) Push(now_ + f.dur_ms * kMs, Ev::kFaultEnd, m, n, 0, index);
 }
@@ -236,6 +237,7 @@ void World::BeginMember(const Fault& f, int m, int64_t dur) {
       // One member loses its disk in a run, and never the only one that may hold all data.
       if (wiped_ >= 0 && wiped_ != m) return;
       if (record_ == nullptr || (Index(record_->holder_name) == m && record_->voters.empty())) return;
+      if (Index(record_->holder_name) == m && record_->start && !MayGoOnWithout(1u << m)) return;
       wiped_ = m;
       // Nor one that is taking over: a late compare-and-swap
       // would name it, and people would have to force a failover.

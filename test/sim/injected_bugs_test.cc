@@ -58,6 +58,8 @@ const Case kCases[] = {
     {Bug::kLineage, "short3"},
     {Bug::kKeepActing, "quorum3"},
     {Bug::kNoPause, "full3"},
+    {Bug::kOpenAlone, "calm"},
+    {Bug::kNoTermStart, "second"},
     {Bug::kReplayedIsAll, "power3"},
     {Bug::kOpenInTime, "replay3"},
     {Bug::kNumberIsHistory, "number3"},

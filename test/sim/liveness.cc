@@ -49,10 +49,9 @@ void World::HealAll() {
     done_ = true;
     return;
   }
-  const int64_t lease = (plan_.fast != 0 ? 3 : 10) * kSec;
   live_since_ = now_;
   // See `liveness` in invariants.cc: six leases, and for each member the time of a clone and three starts.
-  live_bound_ = 6 * lease + plan_.members * (plan_.clone_ms + plan_.rewind_ms + 3 * plan_.start_ms) * kMs +
+  live_bound_ = 6 * Lease() + plan_.members * (plan_.clone_ms + plan_.rewind_ms + 3 * plan_.start_ms) * kMs +
                 40 * kSec + 3 * replay + 10 * plan_.upgrade_ms * kMs;
   if (other_ != nullptr) live_bound_ *= 3;  // one site after the other, and people between them
   Push(now_ + kSec, Ev::kPhase, -1);
@@ -122,11 +121,13 @@ bool World::MayGoOnWithout(uint32_t gone) const {
     // Any q voters have a member with everything that was
     // acknowledged. (Another disk than the record's does not vote.)
     int32_t have = 0;
+    bool begun = !r.start;  // in a young term, one of them must have caught up with its start
     for (const auto& v : r.voters) {
       const Node* n = left(v);
       have += n != nullptr && r.FindMember(v)->data_nonce == "d" + std::to_string(n->db.nonce) ? 1 : 0;
+      begun = begun || (n != nullptr && n->db.log.end >= r.start->offset);
     }
-    return !r.voters.empty() && have >= r.freeze;
+    return !r.voters.empty() && have >= r.freeze && begun;
   }
   // Somebody who was with the last term and may lead. One that may not, and has more, is waited for.
   bool any = false;

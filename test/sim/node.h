@@ -120,8 +120,10 @@ struct Node {
   int burst = 0;
   election::SourceReport source;  // as last polled
   int64_t poll_at = 0;
-  bool diverged = false;  // its status says that its data cannot follow the source
-  Epoch stored_site = 0;  // the highest Site::since that any disk of it ever had
+  bool diverged = false;   // its status says that its data cannot follow the source
+  Epoch stored_site = 0;   // the highest Site::since that any disk of it ever had
+  bool relied_on = false;  // see standbys.cc
+  int64_t calm_at = 0;     // when the last fault that touched it is long enough ago
   Shim shim;
   Database db;
   std::vector<Item> db_deferred, shim_deferred;

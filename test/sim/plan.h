@@ -32,7 +32,7 @@ inline constexpr int kMainstaySource = 1, kForeignSource = 2;
                           X(wal_timeout_ms, 5000) X(no_failover, 0) X(priority, 0) X(live, 1) X(bug, 0)      \
                           X(volatile_data, 0) X(gone, 0) X(replay_ups, 0) X(checkpoint, 1) X(sees_end, 0) X(keep_log, 0)    \
                               X(copy_ms, 0) X(dead_node_ms, 800) X(restore_ms, 0) X(source, 0) \
-                                  X(upgrade_ms, 0) X(upgrade_fail_pm, 0) X(hold_ms, 3600000) X(archives, 0)
+                                  X(upgrade_ms, 0) X(upgrade_fail_pm, 0) X(hold_ms, 3600000) X(archives, 0) X(older, 0)
 
 // What can go wrong. `target` and `dur_ms` of the fault say
 // where and for how long; `r` is its private randomness.

@@ -58,6 +58,12 @@ void AddGeneral(std::vector<Profile>& p) {
       {K::failover_force, 8}, {K::isolate, 10}, {K::node_death, 10}, {K::cut_pair, 6}, {K::agent_pause, 4}}});
   p.push_back({.name = "restore", .members_lo = 3, .members_hi = 4, .weights = {
       {K::restore_lock, 8}, {K::isolate, 6}, {K::node_death, 6}, {K::agent_crash, 6}, {K::delete_lock, 3}}});
+  // A second fault strikes in the first moments of a term. `mixed`: beside agents that do not know Record::start.
+  p.push_back({.name = "second", .members_lo = 2, .members_hi = 5, .durability = 6, .per_minute = 14, .aimed_pm = 600, .storage_pm = 300, .gone_pm = 1000, .weights = {
+      {K::switchover, 12}, {K::db_crash, 10}, {K::node_death, 14}, {K::shutdown, 6}, {K::agent_crash, 4}, {K::wal_slow, 8}, {K::cut_pair, 4}, {K::engine_bad, 3},
+      {K::node_death, 5, M::opened, 0, 100000, 240000}}, .moments = {M::acquired, M::promoting, M::opened, M::opened, M::voters_changed}});
+  p.push_back(p.back());
+  p.back().name = "mixed", p.back().mixed = true, p.back().gone_pm = 0;
   // An administrator puts data of an earlier time in place.
   p.push_back({.name = "earlier", .members_lo = 1, .members_hi = 5, .storage_pm = 500, .weights = {
       {K::restore_data, 20}, {K::node_death, 6}, {K::agent_crash, 6}, {K::crash_mid_step, 10}, {K::pause_mid_step, 6}, {K::db_crash, 5}, {K::isolate, 8},

@@ -38,6 +38,7 @@ struct Profile {
   int gone_pm = 0;        // share of the runs in which the primary that is there at the end dies for good
   int source = 0;         // Plan::source
   bool upgrades = false;  // the members have the programs of two major versions
+  bool mixed = false;     // some read the record as an older agent does
   std::vector<Weight> weights;
   std::vector<Moment> moments;  // empty: all
 };

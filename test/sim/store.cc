@@ -80,7 +80,7 @@ election::StoreDone World::Serve(const StoreCall& call) {
     } else {
       done.outcome = StoreOutcome::kOk;
       done.version = Version(version_);
-      done.record = *record_;
+      done.record = AsRead(call.m);
     }
     return done;
   }
@@ -161,7 +161,7 @@ void World::NotifyWatchers() {
       if (damaged_) {
         seen.problem = "edited by hand";
       } else {
-        seen.record = *record_;
+        seen.record = AsRead(m);
       }
     }
     Deliver(m, std::move(seen), store_.Delay(plan_.watch_us * kUs), nodes_[m].agent_gen);

@@ -269,6 +269,11 @@ class World {
   void CheckSets(const char* when);
   void CheckEngine(int m, const election::EngineRequest& op);
   bool Protected(Epoch epoch) const;
+  // ---- standbys.cc ----
+  int64_t Lease() const;
+  void Disturb(const Fault& f, int m);
+  void CheckAlone(int p, const SyncConfig& cfg);
+  Record AsRead(int m) const;
   // ---- liveness.cc ----
   void HealAll();
   void CheckLive();

@@ -228,7 +228,7 @@ absl::Status Follower::Follow(const election::Member& leader, election::Epoch ep
   MAINSTAY_ASSIGN_OR_RETURN(shim::State state, shim_.GetState(deadline));
   if (!state.running()) MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(PrimaryInfo facts, leader_.Ask(session.get(), target, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(PrimaryInfo facts, leader_.AwaitOpen(session.get(), target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));
   target.following = facts.in_recovery;
   // These data were bootstrapped here but never opened, and another member created the real cluster. They

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "lib/base/backoff.h"
 #include "lib/base/file.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
@@ -20,6 +21,9 @@
 
 namespace mainstay::engine::postgres {
 namespace {
+
+// No probe runs meanwhile, so a longer promotion is left to the election's retries.
+constexpr Duration kOpenTimeout = std::chrono::milliseconds(500);
 
 constexpr char kFacts[] =
     "SELECT (SELECT system_identifier FROM pg_catalog.pg_control_system()), pg_catalog.pg_is_in_recovery(),"
@@ -131,6 +135,18 @@ absl::StatusOr<PrimaryInfo> PrimaryClient::Ask(Connection* session, const Target
   facts.wal_segment = static_cast<uint64_t>(std::max<int64_t>(rows.number(0, 7), 1 << 20));
   MAINSTAY_ASSIGN_OR_RETURN(facts.lineage, LeaderLineage(session, facts.timeline, deadline));
   return facts;
+}
+
+// The record names a primary before its database opens, and its first commits wait for this member.
+absl::StatusOr<PrimaryInfo> PrimaryClient::AwaitOpen(Connection* session, const Target& target,
+                                                     MonoTime deadline) {
+  const MonoTime until = BootClock().Now() + kOpenTimeout;
+  Backoff backoff(std::chrono::milliseconds(2), std::chrono::milliseconds(8));
+  for (;;) {
+    absl::StatusOr<PrimaryInfo> facts = Ask(session, target, deadline);
+    if (!absl::IsUnavailable(facts.status()) || !session->open() || BootClock().Now() >= until) return facts;
+    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(backoff.NextDelay(), deadline));
+  }
 }
 
 // Only a walsender tells the timeline of a standby that may not be streaming.

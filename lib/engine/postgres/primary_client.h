@@ -63,6 +63,8 @@ class PrimaryClient {
   absl::StatusOr<std::unique_ptr<Connection>> Connect(const election::Member& leader, MonoTime deadline);
   // Fails unless it is the target's database, open under the target's epoch.
   absl::StatusOr<PrimaryInfo> Ask(Connection* session, const Target& target, MonoTime deadline);
+  // The same, but it waits for a moment if the target is still being promoted.
+  absl::StatusOr<PrimaryInfo> AwaitOpen(Connection* session, const Target& target, MonoTime deadline);
   // Waits until the primary's last checkpoint is on its current timeline; refreshes `facts`.
   absl::Status AwaitCheckpoint(Connection* session, const Target& target, PrimaryInfo* facts,
                                MonoTime deadline);

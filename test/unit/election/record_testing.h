@@ -94,6 +94,7 @@ class RecordMaker {
       r.history.push_back({Big(), MakeName(), Text(60), Int(INT64_MIN, INT64_MAX)});
     }
     if (Coin()) r.upgrade = MakeUpgrade();
+    if (Coin()) r.start = TermStart{MakePosition().offset, Big(), Coin()};
     return r;
   }
 

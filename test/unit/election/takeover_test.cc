@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "test/unit/election/core_testing.h"
+#include "test/unit/election/takeover_testing.h"
 
 namespace mainstay::election {
 namespace {
@@ -14,74 +14,6 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 constexpr uint64_t kMB = uint64_t{1} << 20;
-
-void Prefer(State* s, const Name& name, int32_t priority) {
-  Peer p;
-  p.report.name = p.report.self.name = name;
-  p.report.self.priority = priority;
-  p.at = kNow;
-  s->peers = {p};
-}
-
-// Member b of a, b and c, asking for frozen positions since a gave the lock up; c has not answered yet.
-State Candidate(Durability durability) {
-  auto set = std::make_shared<Settings>();
-  set->cluster = "pg";
-  set->identity = "b_1_x";
-  set->self.name = "b";
-  set->durability = durability;
-  Record r;
-  r.cluster = "pg";
-  r.cluster_id = "7300000000000000001";
-  r.holder_name = "a";
-  r.epoch = r.base = 4;
-  r.lease = set->lease;
-  r.durability = durability;
-  r.members = {{"a", "", "", "", "", 100, false},
-               {"b", "", "", "", "", 100, false},
-               {"c", "", "", "", "", 100, false}};
-  if (durability != Durability::kAsync) r.voters = {"b", "c"}, r.freeze = 2;
-  r.release.released = true;
-  r.release.from = "a";
-  State s = Start(set, PersistentState{}, kNow - seconds(30));
-  s.memory.lineage = 4;
-  s.memory.promised = s.memory.max_epoch = 5;
-  s.memory.record_epoch = 4;
-  s.memory.cluster_id = r.cluster_id;
-  s.memory.known = {"a", "b", "c"};
-  s.saved = s.memory;
-  s.lock = LockView::kPresent;
-  s.version = "7";
-  s.view = std::make_shared<const Record>(r);
-  s.seen_at = s.read_at = kNow - seconds(1);
-  s.must_read = false;
-  s.db_known = true;
-  s.db.state = DbState::kRunning;
-  s.db.system_id = r.cluster_id;
-  s.phase = Phase::kFreezing;
-  s.frozen = true;
-  s.frozen_at = Position{4, 1000, 1};
-  s.attempt.ask = 9;
-  s.attempt.epoch = 5;
-  s.attempt.cause = Cause::kReleased;
-  s.attempt.version = "7";
-  s.attempt.started = kNow - milliseconds(100);
-  s.attempt.self_frozen = true;
-  s.attempt.asked = 1;
-  Prefer(&s, "c", 100);
-  return s;
-}
-
-FreezeAnswered Frozen(uint64_t offset, uint64_t to_replay = 0) {
-  FreezeAnswered a;
-  a.ask = 9;
-  a.from = "c";
-  a.epoch = a.promised = 5;
-  a.frozen = true;
-  a.position = Position{4, offset, 1};
-  a.to_replay = to_replay;
-  return a;
-}
 
 std::string Decided(State s, const FreezeAnswered& answer) {
   return Decided(Step(std::move(s), answer, kNow));
@@ -172,7 +104,8 @@ TEST(Takeover, AnOldRecordDoesNotOverruleAMemberWithALaterTerm) {
   State heard = s;
   heard.peers[0].report.position = later.position;
   EXPECT_THAT(Decided(Step(heard, Tick{}, kNow)), HasSubstr("candidate.blocked")) << "before any answer";
-  EXPECT_THAT(Decided(Step(s, Tick{}, kNow)), HasSubstr("candidate.take"));
+  EXPECT_THAT(Decided(Step(s, Tick{}, kNow + milliseconds(25))), HasSubstr("candidate.take"))
+      << "a voter's answer is awaited for 125 ms";
 
   State forced = s;
   forced.attempt.cause = Cause::kForced;

@@ -1,0 +1,135 @@
+// The first standbys of a term (rule S8: docs/ARCHITECTURE.md).
+//
+// The write that begins a term names its voters, so its database never opens without standbys. None of them has
+// more log than the new holder, so whatever one of them has beyond Record::start is of this term. That makes their
+// positions comparable before they have noted the new lineage, and shows when a voter lacks earlier writes.
+#include <algorithm>
+
+#include "lib/election/core_internal.h"
+
+namespace mainstay::election {
+namespace {
+
+const FreezeAnswered* FrozenAnswer(const State& s, const Name& name) {
+  const auto it = std::find_if(s.attempt.answers.begin(), s.attempt.answers.end(),
+                               [&](const FreezeAnswered& a) { return a.from == name && a.frozen; });
+  return it == s.attempt.answers.end() ? nullptr : &*it;
+}
+
+// Without the record, or against its rules, only equal lineages are known to be one log.
+bool IgnoresRecord(const State& s) { return RecordIsLost(s) || (s.forced_loss && !SelfComplete(s)); }
+
+bool StoppedCleanly(const State& s, const Name& name) {
+  const Release& release = s.view->release;
+  return release.released && release.complete && release.from == name &&
+         release.final.offset <= s.frozen_at.offset;
+}
+
+// The holder that handed over takes longer to freeze than a takeover waits. After a switchover it comes back
+// at once; after a shutdown or a fence it does not.
+bool ExpectedUnfrozen(const Context& c, const Member& m) {
+  const Record& r = *c.s.view;
+  const Peer* p = FindPeer(c.s, m.name);
+  if (p == nullptr || !PeerFresh(c.s, *p, c.now) || p->report.empty) return false;
+  if (!r.HasVoter(m.name) && p->report.position.lineage != r.epoch) return false;
+  const Member* recorded = r.FindMember(m.name);
+  if (recorded != nullptr && recorded->incarnation != m.incarnation) return true;  // it is starting
+  if (m.name == r.holder_name) return r.pending.has_value() && r.pending->id != kShutdownRequest;
+  return p->report.db_running;
+}
+
+bool MayVote(const Record& r, const Member& m) {
+  return m.name != r.holder_name && m.name != r.upgrade.held && !m.no_failover && !m.data_nonce.empty();
+}
+
+// Returns false if the term must begin without voters. `complete` of them have every earlier write.
+bool Begin(const State& s, std::vector<Name> voters, int32_t complete, TermStart start, Record* r) {
+  const auto size = static_cast<int32_t>(voters.size());
+  const int32_t k = std::min(s.set->sync_count, size);
+  const Durability wanted = WantedDurability(s);
+  if (k == 0 || r->durability == Durability::kAsync || wanted == Durability::kAsync) return false;
+  if (k < s.set->sync_count && (r->durability == Durability::kStrict || wanted == Durability::kStrict))
+    return false;
+  if (InjectedBug(Bug::kOpenAlone)) return false;
+  r->voters = std::move(voters);
+  r->freeze = size - k + 1;
+  start.covered = size - complete < r->freeze;
+  r->start = start;
+  r->base = r->epoch;
+  return true;
+}
+
+}  // namespace
+
+bool VoterCounts(const State& s, const Name& name, const Position& p) {
+  if (!s.view->HasVoter(name)) return false;
+  return OnLineage(s, p) || (s.view->start && p.lineage > 0 && p.lineage <= s.view->epoch);
+}
+
+bool HasEarlierWrites(const Record& r, const Position& p) {
+  return r.start && p.lineage >= r.start->former_base && p.lineage <= r.epoch && p.offset >= r.start->offset;
+}
+
+// A former voter's answer takes about as long as the own freeze, and shows older agents that it may take over.
+MonoTime VotersAwaitedUntil(const State& s, MonoTime now) {
+  const auto silent = [&](const Name& voter) {
+    const Peer* p = FindPeer(s, voter);
+    return p != nullptr && PeerFresh(s, *p, now) &&
+           std::none_of(s.attempt.answers.begin(), s.attempt.answers.end(),
+                        [&](const FreezeAnswered& a) { return a.from == voter; });
+  };
+  if (!Present(s) || std::none_of(s.view->voters.begin(), s.view->voters.end(), silent)) return {};
+  return s.attempt.started + s.set->retry / 2;
+}
+
+void NameFrozenVoters(const Context& c, Record* r) {
+  const State& s = c.s;
+  const Position& mine = s.frozen_at;
+  if (!c.set().database || mine.lineage == 0 || HasFormerData(s)) return;
+  const bool by_lineage = IgnoresRecord(s), whole = !by_lineage && SelfComplete(s);
+  const Epoch former_base = by_lineage ? mine.lineage : std::max(s.view->base, s.memory.lineage);
+  const auto comparable = [&](const Name& name, const Position& p) {
+    if (by_lineage) return p.lineage == mine.lineage;
+    return (p.lineage >= former_base && p.lineage <= s.view->epoch) || VoterCounts(s, name, p);
+  };
+  std::vector<Name> voters;
+  int32_t complete = 0;
+  size_t prefixes = 0;  // members whose logs are known to be a part of this one's
+  for (const Member& m : r->members) {
+    if (m.name == r->holder_name) continue;
+    const FreezeAnswered* a = FrozenAnswer(s, m.name);
+    const bool frozen = a != nullptr && comparable(m.name, a->position) && a->position.offset <= mine.offset;
+    const bool stopped = a == nullptr && whole && StoppedCleanly(s, m.name);
+    prefixes += frozen || stopped ? 1 : 0;
+    if (!MayVote(*r, m) || !(frozen || (a == nullptr && whole && ExpectedUnfrozen(c, m)))) continue;
+    voters.push_back(m.name);
+    const uint64_t end = frozen ? a->position.offset : stopped ? s.view->release.final.offset : 0;
+    complete += end == mine.offset ? 1 : 0;
+  }
+  const Epoch base = r->base;
+  if (!Begin(s, std::move(voters), complete, {.offset = mine.offset, .former_base = former_base}, r)) return;
+  // Nobody has diverged, so the former log goes on. Older agents then count the voters under their former lineage.
+  if (whole && !s.view->start && prefixes + 1 == r->members.size()) r->base = base;
+}
+
+void NameStreamingVoters(const Context& c, uint64_t offset, Record* r) {
+  const State& s = c.s;
+  std::vector<Name> voters;
+  for (const Member& m : r->members) {
+    // The last probe of a database that stops may have seen no standby.
+    const bool streamed = s.view->HasVoter(m.name) ||
+                          std::any_of(s.standbys.begin(), s.standbys.end(),
+                                      [&](const auto& h) { return h.name == m.name && h.streaming; });
+    const Peer* p = FindPeer(s, m.name);
+    if (streamed && MayVote(*r, m) && p != nullptr && PeerFresh(s, *p, c.now)) voters.push_back(m.name);
+  }
+  Begin(s, std::move(voters), 0, {.offset = offset, .former_base = r->epoch}, r);
+}
+
+void EndTermStart(const State& s, Record* r) {
+  if (!r->start) return;
+  r->start.reset();
+  r->base = s.memory.lineage;
+}
+
+}  // namespace mainstay::election

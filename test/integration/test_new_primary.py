@@ -1,0 +1,122 @@
+#!/usr/bin/python3
+"""The first moments of a term: no commit is acknowledged without a standby, and a second fault loses nothing.
+
+With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the last class runs two members on those programs."""
+import os
+import unittest
+
+import procs
+from base import BOUND, ClusterCase, main
+from harness import Cluster
+from procs import now_ns
+
+RELEASED = os.environ.get("MAINSTAY_RELEASED_BUILD")
+
+
+class TermCase(ClusterCase):
+    OPTIONS = {"n": 3}
+
+    def assert_never_alone(self, load):
+        self.assertEqual(len(load.alone()), 0, "commits that waited for no standby\n" + self.c.describe())
+
+    def switch_over(self, load, to=None):
+        old = self.c.wait_ready(BOUND)
+        new = to or next(m for m in self.c.members if m is not old)
+        self.c.wait("both standbys vote", lambda: len(old.status()["durability"]["voters"]) == 2, BOUND)
+        since = now_ns()
+        old.ctl("switchover", new.name)
+        self.assertTrue(load.wait_acked(new.name, since, 1, BOUND), self.c.describe())
+        return new
+
+    def lose_after_switchover(self, to=None):
+        load = self.start_load()
+        new = self.switch_over(load, to)
+        new.kill_all()
+        third = self.c.wait_primary(BOUND, other_than=new)
+        self.assertTrue(load.wait_acked(third.name, now_ns(), 5, BOUND), self.c.describe())
+        new.start()
+        self.finish(load)
+        return [ack for ack in load.alone() if ack.member == new.name], load
+
+
+class Guarded(TermCase):
+    def test_switchovers_and_a_crash(self):
+        load = self.start_load()
+        for _ in range(2):
+            self.switch_over(load)
+        old = self.c.wait_ready(BOUND)
+        old.kill_postmaster()
+        self.c.wait_writes(load, 20)
+        self.finish(load)
+        self.assert_never_alone(load)
+
+    def test_shutdown_and_restart_in_place(self):
+        load, old = self.start_load(), self.c.primary()
+        old.stop()
+        new = self.c.wait_primary(BOUND, other_than=old)
+        old.start()
+        self.c.wait_ready(BOUND)
+        new.ctl("restart", new.name)
+        self.c.wait_writes(load, 20)
+        self.finish(load)
+        self.assert_never_alone(load)
+
+    def test_new_primary_is_lost_after_its_first_commit(self):
+        _, load = self.lose_after_switchover()
+        self.assert_never_alone(load)
+
+
+class Strict(TermCase):
+    OPTIONS = {"n": 3, "profile": "fast", "durability": "strict"}
+
+    def test_new_primary_is_lost_after_its_first_commit(self):
+        self.lose_after_switchover()
+
+
+class Alone(TermCase):
+    OPTIONS = {"n": 2, "profile": "fast"}
+
+    def test_status_and_why_name_the_reason_and_the_command(self):
+        """The primary began its term without the other member, and is lost."""
+        load, old = self.start_load(), self.c.primary()
+        old.kill_all()
+        new = self.c.wait_primary(BOUND, other_than=old)
+        self.assertTrue(load.wait_acked(new.name, now_ns(), 5, BOUND), self.c.describe())
+        self.c.wait("the lock has the new term's log", lambda: self.c.record()["base"] == self.c.record()["epoch"], BOUND)
+        new.kill_all()
+        old.start()
+        reason = f"{old.name} has not streamed from {new.name} since epoch"
+        self.c.wait("status gives the reason", lambda: reason in old.ctl("status", check=False).stdout, BOUND)
+        for verb in ("status", "why"):
+            self.assertRegex(" ".join(old.ctl(verb, check=False).stdout.split()), reason + ".*mainstay failover --accept-loss")
+        self.assertIsNone(self.c.primary())
+        new.start()
+        self.finish(load)
+
+
+class MixedCluster(Cluster):
+    def __init__(self, **options):
+        super().__init__(**options)
+        released = procs.copy_binaries(procs.find_build(RELEASED), os.path.join(self.scratch.path, "released"))
+        for m in self.members[1:]:
+            m.bin = released
+
+
+class BesideReleased(TermCase):
+    CLUSTER = MixedCluster
+
+    def test_released_members_take_over(self):
+        new = self.c["a"]
+        if self.c.primary() is new:
+            new.ctl("switchover", "b")
+        alone, _ = self.lose_after_switchover(to=new)
+        self.assertEqual(alone, [])
+
+
+def load_tests(loader, _tests, _pattern):
+    cases = (Guarded, Strict, Alone) + ((BesideReleased,) if RELEASED else ())
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,162 @@
+// The first standbys of a term (rule S8): who they are, how long commits wait for them, and who takes over if
+// the new primary is lost before they have caught up.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "test/unit/election/takeover_testing.h"
+
+namespace mainstay::election {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+void Edit(State* s, const std::function<void(Record&)>& change) {
+  Record r = *s->view;
+  change(r);
+  s->view = std::make_shared<const Record>(std::move(r));
+}
+
+// a and c report, and have data of epoch 4.
+void AddPeers(State* s) {
+  s->peers.clear();
+  for (const char* name : {"a", "c"}) {
+    Peer& p = s->peers.emplace_back();
+    p.report.name = p.report.self.name = name;
+    p.report.self.data_nonce = "n";
+    p.report.position.lineage = 4;
+    p.report.db_running = true;
+    p.at = kNow;
+  }
+}
+
+State AfterCrash(Durability durability) {
+  State s = Candidate(durability);
+  AddPeers(&s);
+  return s;
+}
+
+State AfterHandover(const std::string& request) {
+  State s = AfterCrash(kGuarded);
+  Edit(&s, [&](Record& r) {
+    r.release.complete = true;
+    r.release.final = Position{4, 1000, 1};
+    r.pending = Pending{request, "b"};
+  });
+  return s;
+}
+
+Record Acquired(State s, const FreezeAnswered& answer) {
+  const Result result = Step(std::move(s), answer, kNow);
+  const Record* written = Written(result);
+  EXPECT_NE(written, nullptr) << Decided(result);
+  return written == nullptr ? Record{} : *written;
+}
+
+// The voters as an agent of 0.2 reads them.
+std::vector<Name> VotersForOlderAgents(const Record& r) {
+  return nlohmann::json::parse(Encode(r, 0, 0).state).at("voters").get<std::vector<Name>>();
+}
+
+TEST(TermStart, AFailoverNamesTheFrozenStandbys) {
+  for (const Durability durability : {kGuarded, kStrict}) {
+    const Record r = Acquired(AfterCrash(durability), Frozen(1000));
+    EXPECT_THAT(r.voters, ElementsAre("c"));
+    EXPECT_EQ(r.freeze, 1);
+    EXPECT_EQ(r.start, (TermStart{1000, 4, true}));
+    EXPECT_EQ(r.base, 5) << "a may have diverged";
+    EXPECT_THAT(VotersForOlderAgents(r), ElementsAre("c"));
+  }
+  EXPECT_THAT(Acquired(AfterCrash(kAsync), Frozen(1000)).voters, IsEmpty());
+}
+
+TEST(TermStart, OlderAgentsDoNotSeeAVoterThatLacksEarlierWrites) {
+  const Record r = Acquired(AfterCrash(kGuarded), Frozen(900));
+  EXPECT_THAT(r.voters, ElementsAre("c"));
+  EXPECT_THAT(VotersForOlderAgents(r), IsEmpty());
+}
+
+TEST(TermStart, ThePrimaryThatHandedOverIsAStandbyUnlessItShutsDown) {
+  const Record r = Acquired(AfterHandover("request-1"), Frozen(1000));
+  EXPECT_THAT(VotersForOlderAgents(r), ElementsAre("a", "c"));
+  EXPECT_EQ(r.freeze, 2);
+  EXPECT_EQ(r.base, 4) << "older agents count the voters before they have streamed";
+  EXPECT_THAT(Acquired(AfterHandover("shutdown"), Frozen(1000)).voters, ElementsAre("c"));
+}
+
+// a took over at 2000 under epoch 5 with b as its voter. c was the primary before.
+State InYoungTerm(uint64_t offset) {
+  State s = AfterCrash(kGuarded);
+  Edit(&s, [](Record& r) {
+    r.epoch = r.base = 5;
+    r.voters = {"b"};
+    r.freeze = 1;
+    r.start = TermStart{2000, 4, false};
+  });
+  s.frozen_at.offset = offset;
+  s.memory.promised = s.memory.max_epoch = s.attempt.epoch = 6;
+  return s;
+}
+
+std::string DecidedInYoungTerm(uint64_t own, uint64_t former_primary) {
+  FreezeAnswered answer = Frozen(former_primary);
+  answer.epoch = answer.promised = 6;
+  return Decided(Step(InYoungTerm(own), answer, kNow));
+}
+
+TEST(TermStart, AVoterCountsUnderItsFormerLineageAndADivergedMemberDoesNot) {
+  EXPECT_THAT(DecidedInYoungTerm(2100, 9000), HasSubstr("candidate.take"));
+}
+
+TEST(TermStart, AVoterThatHasNotCaughtUpLeavesItToThePrimaryBefore) {
+  EXPECT_THAT(DecidedInYoungTerm(1900, 9000), HasSubstr("candidate.yield: c"));
+  const std::string blocked = DecidedInYoungTerm(1900, 1950);
+  EXPECT_THAT(blocked, HasSubstr("candidate.blocked: no replica had caught up with a"));
+  EXPECT_THAT(blocked, HasSubstr("mainstay failover --accept-loss"));
+}
+
+// It opened `ago`, and its only voter does not stream.
+State Waiting(Duration ago) {
+  State s = MakePrimary(kGuarded, std::nullopt);
+  AddPeers(&s);
+  s.peers.erase(s.peers.begin());
+  Edit(&s, [](Record& r) {
+    r.members.push_back({"c", "", "n", "", "", 100, false});
+    r.voters = {"c"};
+    r.freeze = 1;
+  });
+  s.opened_at = s.phase_since = kNow - ago;
+  s.applied = {{"c"}, 1};
+  s.applied_key = "4/1 c:n,c";
+  return s;
+}
+
+bool GoesAlone(State s) {
+  const Result result = Step(std::move(s), Tick{}, kNow);
+  return Written(result) != nullptr && Written(result)->voters.empty();
+}
+
+TEST(TermStart, CommitsWaitForOneLeaseForAStandbyWhoseAgentAnswers) {
+  EXPECT_FALSE(GoesAlone(Waiting(std::chrono::seconds(9))));
+  EXPECT_TRUE(GoesAlone(Waiting(std::chrono::seconds(10))));
+
+  State silent = Waiting(std::chrono::seconds(4));
+  silent.peers[0].at = kNow - std::chrono::seconds(3);
+  EXPECT_TRUE(GoesAlone(silent));
+
+  State restarted = Waiting(std::chrono::hours(1));
+  restarted.standbys.push_back({.name = "c",
+                                .bad_since = kNow - std::chrono::seconds(2),
+                                .streamed_at = kNow - std::chrono::seconds(5)});
+  EXPECT_TRUE(GoesAlone(restarted)) << "it had attached";
+  restarted.db.restarted_at = kNow - std::chrono::seconds(2);
+  EXPECT_FALSE(GoesAlone(restarted));
+}
+
+}  // namespace
+}  // namespace mainstay::election
