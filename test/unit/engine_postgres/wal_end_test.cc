@@ -162,6 +162,56 @@ TEST_F(WalEndTest, AWholeRecordFromEarlierDoesNotContinueTheLog) {
   }
 }
 
+// The last record begins in an earlier file, so nothing in the last one tells where.
+TEST_F(WalEndTest, AStaleRecordBehindOneFromAnEarlierFile) {
+  for (const uint64_t body : {uint64_t{20'000}, 2 * kSegment + 20'000}) {
+    Wal wal;
+    const uint64_t begin = wal.at();
+    const uint64_t earlier = wal.Add(50);
+    wal.Fill(4 * kSegment - 10'000);
+    wal.Add(body);
+    ASSERT_LT(wal.at() % kPage, kPage - 80);
+    wal.files[wal.at() / kSegment].replace(wal.at() % kSegment, 80,
+                                           wal.files[3].substr(earlier % kSegment, 80));
+    Save(wal);
+    EXPECT_EQ(Find(wal.at()).offset, wal.at()) << body;
+    EXPECT_EQ(Find(begin).offset, wal.at()) << body;
+    const uint64_t replayed = wal.at();
+    wal.Add(50);
+    Save(wal);
+    EXPECT_EQ(Find(replayed).offset, wal.at()) << "the true next record counts";
+  }
+}
+
+TEST_F(WalEndTest, AStaleRecordBehindTheHeaderOfTheLastFile) {
+  Wal wal;
+  const uint64_t begin = wal.at();
+  const uint64_t earlier = wal.Add(50);
+  wal.Fill(4 * kSegment - 10'000);
+  const Wal before = wal;
+  for (size_t body = kSegment; wal.at() != 5 * kSegment; body += 8) {
+    wal = before;
+    wal.Add(body);
+  }
+  wal.Add(50);
+  wal.files[5].replace(40, 80, wal.files[3].substr(earlier % kSegment, 80));
+  Save(wal);
+  EXPECT_EQ(Find(begin).offset, 5 * kSegment);
+}
+
+// The file into which it reaches has no other record, but the log goes on in the next.
+TEST_F(WalEndTest, ASwitchThatCrossesTheEndOfAFile) {
+  Wal wal;
+  const uint64_t begin = wal.at();
+  wal.Fill(4 * kSegment - 2000);
+  wal.Add(4 * kSegment - wal.at() - 24 - 8);
+  wal.SwitchSegment();
+  ASSERT_EQ(wal.at(), 5 * kSegment);
+  wal.Add(50);
+  Save(wal);
+  EXPECT_EQ(Find(begin).offset, wal.at());
+}
+
 // What was under way when the power went: its beginning is there, its end is not.
 TEST_F(WalEndTest, ARecordWithoutItsEndDoesNotCount) {
   Wal wal;

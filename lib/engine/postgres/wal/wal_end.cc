@@ -69,11 +69,12 @@ class WalFiles {
     return absl::StrCat(directory_, "/",
                         absl::StrFormat("%08X%08X%08X", timeline, number / per_id, number % per_id));
   }
-  bool Choose(uint64_t number, uint32_t least);
+  bool Choose(uint64_t number, uint32_t least, uint32_t most = UINT32_MAX);
   std::optional<WalPage> PageAt(uint64_t address);
   std::optional<WalPage> Parse(uint64_t address, const char* bytes) const;
   std::optional<uint64_t> FirstRecord(uint64_t number);
   bool Step(uint64_t* at);
+  bool StepOverFirst(uint64_t number, uint64_t* at);
   void FindPrevious(uint64_t number, uint64_t end);
 
   const std::string directory_;
@@ -136,11 +137,12 @@ std::optional<WalPage> WalFiles::Parse(uint64_t address, const char* bytes) cons
 }
 
 // The newest timeline that has this segment, not older than the one before: as recovery chooses.
-bool WalFiles::Choose(uint64_t number, uint32_t least) {
+bool WalFiles::Choose(uint64_t number, uint32_t least, uint32_t most) {
   const auto found = files_.find(number);
   if (found == files_.end()) return false;
   for (const uint32_t timeline : found->second) {
     if (timeline < least) break;
+    if (timeline > most) continue;
     const UniqueFd fd(open(Path(timeline, number).c_str(), O_RDONLY | O_CLOEXEC));
     char header[kLongHeaderSize];
     if (!fd.valid() || pread(fd.get(), header, sizeof header, 0) != sizeof header) continue;
@@ -158,7 +160,8 @@ bool WalFiles::Choose(uint64_t number, uint32_t least) {
 std::optional<WalPage> WalFiles::PageAt(uint64_t address) {
   const uint64_t number = address / segment_;
   if (address < buffered_ || address >= buffered_ + buffer_.size() || number != open_) {
-    if (stopped_ = go_on_(); !stopped_.ok()) return std::nullopt;
+    if (stopped_.ok()) stopped_ = go_on_();
+    if (!stopped_.ok()) return std::nullopt;
     const auto chosen = chosen_.find(number);
     if (chosen == chosen_.end()) return std::nullopt;
     if (number != open_) {
@@ -234,17 +237,30 @@ bool WalFiles::Step(uint64_t* at) {
   return true;
 }
 
+// Advances over the first whole record that begins in this segment, which must be complete: its link is not checked.
+bool WalFiles::StepOverFirst(uint64_t number, uint64_t* at) {
+  std::optional<uint64_t> next = FirstRecord(number);
+  while (next.has_value() && previous_ == 0 && *next < (number + 1) * segment_ && Step(&*next)) *at = *next;
+  return previous_ != 0;
+}
+
 // Behind the end of the log, a page holds what the file held before. That may be a whole record with a good
-// checksum, and only its link to the record before gives it away.
+// checksum, and only its link to the record before gives it away. That record may begin in an earlier file. If a
+// checkpoint has removed that file, `end` is its redo position, where a record does begin.
 void WalFiles::FindPrevious(uint64_t number, uint64_t end) {
-  uint64_t at = FirstRecord(number).value_or(end);
-  // A redo position is behind the header of its page.
-  const auto reached = [&] {
-    return at == end || (at % block_ == 0 && at < end && end - at <= kLongHeaderSize);
-  };
-  while (at < end && !reached() && Step(&at)) {
+  for (;; --number) {
+    uint64_t at = FirstRecord(number).value_or(end);
+    // A redo position is behind the header of its page.
+    const auto reached = [&] {
+      return at == end || (at % block_ == 0 && at < end && end - at <= kLongHeaderSize);
+    };
+    while (at < end && !reached() && Step(&at)) {
+    }
+    if (!reached()) previous_ = 0;
+    if (previous_ != 0 || !reached()) return;
+    const auto first = PageAt(number * segment_);
+    if (!first.has_value() || number == 0 || !Choose(number - 1, 0, first->timeline)) return;
   }
-  if (!reached()) previous_ = 0;
 }
 
 absl::StatusOr<WalEnd> WalFiles::End(uint64_t replayed) {
@@ -256,13 +272,12 @@ absl::StatusOr<WalEnd> WalFiles::End(uint64_t replayed) {
   while (Choose(last + 1, chosen_[last])) ++last;
   // Start in the last but one segment: a record may continue from there into the last and be incomplete.
   uint64_t at = replayed;
-  for (uint64_t number = last; number > before + 1;) {
-    if (const auto first = FirstRecord(--number); first.has_value()) {
-      at = std::max(at, *first);
-      break;
-    }
+  for (uint64_t number = last; number > before + 1 && !StepOverFirst(--number, &at);) {
   }
-  if (at == replayed) FindPrevious(before, replayed);
+  if (previous_ == 0) {
+    at = replayed;
+    FindPrevious(before, replayed);
+  }
   end_ = at;
   while (Step(&at)) {
   }
