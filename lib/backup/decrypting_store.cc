@@ -27,9 +27,8 @@ class DecryptingStore : public ObjectStore {
   absl::StatusOr<std::vector<ObjectInfo>> List(const store::ListQuery& query, MonoTime deadline) override {
     return inner_->List(query, deadline);
   }
-  absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
-                       MonoTime deadline) override {
-    return inner_->ListAll(prefix, after, each, deadline);
+  absl::Status ListEach(store::ListQuery query, const Each& each, MonoTime deadline) override {
+    return inner_->ListEach(std::move(query), each, deadline);
   }
   absl::Status Delete(const std::string& name, MonoTime deadline) override {
     return inner_->Delete(name, deadline);

@@ -24,19 +24,17 @@ class PatientStore : public store::ObjectStore {
                                                       MonoTime deadline) override {
     return inner_->List(query, Extended(deadline));
   }
-  absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
-                       MonoTime deadline) override {
-    for (std::string last = after;;) {
-      const std::string from = last;
+  absl::Status ListEach(store::ListQuery query, const Each& each, MonoTime deadline) override {
+    for (std::string last = query.after;; query.after = last) {
       const Each note = [&](const store::ObjectInfo& object) {
         last = object.name;
         each(object);
       };
       const MonoTime until = Extended(deadline);
-      absl::Status status = inner_->ListAll(prefix, from, note, until);
+      absl::Status status = inner_->ListEach(query, note, until);
       const bool out_of_time =
           absl::IsDeadlineExceeded(status) || (absl::IsUnavailable(status) && clock_->Now() >= until);
-      if (!out_of_time || last == from) return status;
+      if (!out_of_time || last == query.after) return status;
     }
   }
   absl::Status Delete(const std::string& name, MonoTime deadline) override {

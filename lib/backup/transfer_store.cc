@@ -28,9 +28,8 @@ class ConnectingStore : public store::ObjectStore {
                                                       MonoTime deadline) override {
     return own_->List(query, deadline);
   }
-  absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
-                       MonoTime deadline) override {
-    return own_->ListAll(prefix, after, each, deadline);
+  absl::Status ListEach(store::ListQuery query, const Each& each, MonoTime deadline) override {
+    return own_->ListEach(std::move(query), each, deadline);
   }
   absl::Status Delete(const std::string& name, MonoTime deadline) override {
     return own_->Delete(name, deadline);

@@ -50,6 +50,11 @@ absl::StatusOr<FolderListing> AzureStore::ReadPage(const PageQuery& query, MonoT
   return page;
 }
 
+bool AzureStore::Enters(const std::string& folder, const Walk& walk) const {
+  return Concerns(folder, walk.after) &&
+         (!walk.query.enter || walk.query.enter(absl::StripPrefix(folder, Key(""))));
+}
+
 absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
   const Bookmark* const bookmark = FindBookmark(prefix, walk->after);
   std::string marker = FindLandmark(prefix, bookmark == nullptr ? "" : bookmark->last, walk->after);
@@ -71,7 +76,7 @@ absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
         // answers.
         const bool ours = entry.name.size() > prefix.size() && absl::StartsWith(entry.name, prefix) &&
                           IsObjectName(absl::StripSuffix(entry.name, "/"));
-        if (ours && Concerns(entry.name, walk->after)) MAINSTAY_RETURN_IF_ERROR(WalkFolder(entry.name, walk));
+        if (ours && Enters(entry.name, *walk)) MAINSTAY_RETURN_IF_ERROR(WalkFolder(entry.name, walk));
       } else if (entry.name > walk->after) {
         Take(entry, &walk->out);
       }
@@ -91,8 +96,12 @@ absl::Status AzureStore::WalkFolder(const std::string& prefix, Walk* walk) {
 }
 
 absl::StatusOr<std::vector<ObjectInfo>> AzureStore::List(const ListQuery& query, MonoTime deadline) {
-  Walk walk{
-      query.after.empty() ? "" : Key(query.after), query.limit, deadline, deadline - BootClock().Now(), {}};
+  Walk walk{query.after.empty() ? "" : Key(query.after),
+            query.limit,
+            deadline,
+            deadline - BootClock().Now(),
+            {},
+            query};
   const absl::Status status = query.limit == 0 ? absl::OkStatus() : WalkFolder(Key(query.prefix), &walk);
   if (!status.ok() && !absl::IsDeadlineExceeded(status) && !absl::IsUnavailable(status))
     landmarks_.clear();  // it may have refused an old marker

@@ -38,8 +38,10 @@ class AzureStore : public RemoteStore {
     MonoTime deadline;  // moves on with each page that gives names
     Duration timeout;
     std::vector<ObjectInfo> out;
+    const ListQuery& query;
   };
   absl::Status WalkFolder(const std::string& prefix, Walk* walk);
+  bool Enters(const std::string& folder, const Walk& walk) const;
   const Bookmark* FindBookmark(const std::string& prefix, const std::string& after) const;
 
   // The marker of the last landmark between the two names; "": there is none.

@@ -67,8 +67,7 @@ class DirectoryStore : public ObjectStore {
   absl::Status PutNew(const std::string& name, const Content& content, MonoTime deadline) override;
   absl::Status Get(const std::string& name, const Range& range, const Sink& sink, MonoTime deadline) override;
   absl::StatusOr<std::vector<ObjectInfo>> List(const ListQuery& query, MonoTime deadline) override;
-  absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
-                       MonoTime deadline) override;
+  absl::Status ListEach(ListQuery query, const Each& each, MonoTime deadline) override;
   absl::Status Delete(const std::string& name, MonoTime deadline) override;
   absl::StatusOr<bool> RefusesOverwrites(MonoTime deadline) override;
   bool MayBeUnmounted() const override { return true; }
@@ -279,13 +278,12 @@ absl::StatusOr<std::vector<ObjectInfo>> DirectoryStore::List(const ListQuery& qu
   return out;
 }
 
-absl::Status DirectoryStore::ListAll(const std::string& prefix, const std::string& after, const Each& each,
-                                     MonoTime deadline) {
+absl::Status DirectoryStore::ListEach(ListQuery query, const Each& each, MonoTime deadline) {
   const Visit visit = [&each](const ObjectInfo& object) {
     each(object);
     return true;
   };
-  return Walk("", {prefix, after}, deadline, visit).status();
+  return Walk("", query, deadline, visit).status();
 }
 
 absl::Status DirectoryStore::Delete(const std::string& name, MonoTime deadline) {

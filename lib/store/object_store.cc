@@ -27,13 +27,12 @@ bool IsObjectName(absl::string_view name) {
   return std::all_of(parts.begin(), parts.end(), &IsPart);
 }
 
-absl::Status ObjectStore::ListAll(const std::string& prefix, const std::string& after, const Each& each,
-                                  MonoTime deadline) {
-  for (std::string last = after;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> page, List({prefix, last, kManyNames}, deadline));
+absl::Status ObjectStore::ListEach(ListQuery query, const Each& each, MonoTime deadline) {
+  for (query.limit = kManyNames;;) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::vector<ObjectInfo> page, List(query, deadline));
     for (const ObjectInfo& object : page) each(object);
     if (page.size() < kManyNames) return absl::OkStatus();
-    last = page.back().name;
+    query.after = page.back().name;
   }
 }
 

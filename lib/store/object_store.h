@@ -50,6 +50,9 @@ struct ListQuery {
   std::string prefix;   // of the names, not only whole parts
   std::string after;    // names greater than this one, byte by byte
   size_t limit = 1000;  // at most so many come
+  // A storage that takes a request for each folder below `prefix` leaves out those for which this returns false.
+  // The others do not ask. The name ends with "/".
+  std::function<bool(absl::string_view folder)> enter = nullptr;
 };
 
 class ObjectStore {
@@ -67,8 +70,11 @@ class ObjectStore {
   virtual absl::StatusOr<std::vector<ObjectInfo>> List(const ListQuery& query, MonoTime deadline) = 0;
   // Like List, but without a limit: calls `each` per object, so a million objects need little memory.
   using Each = std::function<void(const ObjectInfo&)>;
-  virtual absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
-                               MonoTime deadline);
+  virtual absl::Status ListEach(ListQuery query, const Each& each, MonoTime deadline);
+  absl::Status ListAll(const std::string& prefix, const std::string& after, const Each& each,
+                       MonoTime deadline) {
+    return ListEach({prefix, after}, each, deadline);
+  }
   // Ok also when nothing is there.
   virtual absl::Status Delete(const std::string& name, MonoTime deadline) = 0;
 

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "lib/age/age.h"
 #include "lib/base/json.h"
 #include "lib/base/result.h"
@@ -145,6 +146,11 @@ std::optional<WalObject> ParseWalObject(absl::string_view name, uint64_t segment
   }
   if (!ReadFileName(file, segment, &out)) return std::nullopt;
   return out;
+}
+
+std::optional<WalObject> ParseTailFolder(absl::string_view folder, uint64_t segment) {
+  if (!absl::ConsumeSuffix(&folder, ".tail/")) return std::nullopt;
+  return ParseWalObject(absl::StrCat(folder, ".zst"), segment);
 }
 
 uint32_t TimelineOfSegment(const engine::postgres::Lineage& lineage, uint64_t start, uint64_t segment) {

@@ -24,6 +24,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/string_view.h"
 #include "lib/backup/objects.h"
 #include "lib/engine/postgres/sql/names.h"
@@ -74,6 +75,11 @@ std::string HistoryObject(uint32_t timeline);
 std::string ObjectOf(const WalObject& piece, uint64_t segment);  // kSegment, kTail
 // `name` begins with "wal/". nullopt: not a name that Mainstay writes.
 std::optional<WalObject> ParseWalObject(absl::string_view name, uint64_t segment);
+// The segment whose pieces lie in `folder`, which begins with "wal/". nullopt: it is no TailFolder.
+std::optional<WalObject> ParseTailFolder(absl::string_view folder, uint64_t segment);
+// A store::ListQuery::enter for listings that need no pieces. A storage that refuses deletions keeps a folder of
+// them for each segment.
+inline bool WithoutPieces(absl::string_view folder) { return !absl::EndsWith(folder, ".tail/"); }
 
 // The timeline whose file holds the segment at `start`. After a timeline switch in mid-segment, the new
 // timeline's file holds the whole segment.

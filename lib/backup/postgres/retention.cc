@@ -46,6 +46,12 @@ bool IsOfAnyBackup(absl::string_view name) {
          IsOfBackup(name.substr(slash + 1));
 }
 
+// What follows wal/: an object, or a folder of pieces.
+std::optional<WalObject> ParseBelowWal(absl::string_view name, const ArchiveInfo& info) {
+  const std::string full = absl::StrCat("wal/", name);
+  return WithoutPieces(full) ? ParseWalObject(full, info.segment) : ParseTailFolder(full, info.segment);
+}
+
 // If the storage refuses a deletion (object lock, missing permission), the others still happen. Backups
 // continue, and the agent retries (agent/backup/backup_expiry.h).
 class Deleter {
@@ -62,13 +68,16 @@ class Deleter {
     return false;
   }
 
-  // Deletes the objects below `folder` whose relative name `wanted` accepts. Stops after several refusals in
-  // a row, since object locks expire in the order of the objects.
+  // Deletes the objects below `folder` whose relative name `wanted` accepts; it is also asked for folders of
+  // WAL pieces. Stops after several refusals in a row, since object locks expire in the order of the objects.
   absl::Status DeleteBelow(const std::string& folder, const std::function<bool(absl::string_view)>& wanted) {
     std::string after;
+    const auto enter = [&](absl::string_view below) {
+      return WithoutPieces(below) || wanted(below.substr(folder.size()));
+    };
     for (int in_a_row = 0;;) {
       MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> page,
-                                store_->List({folder, after, kDeletePage}, Until()));
+                                store_->List({folder, after, kDeletePage, enter}, Until()));
       for (const store::ObjectInfo& object : page) {
         if (!wanted(absl::string_view(object.name).substr(folder.size()))) continue;
         MAINSTAY_ASSIGN_OR_RETURN(const bool deleted, Delete(object.name));
@@ -112,7 +121,7 @@ absl::Status DeleteArchive(Deleter* deleter, const Expiry::Archive& archive) {
   }
   MAINSTAY_RETURN_IF_ERROR(deleter->DeleteBelow(folder + "base/", IsOfAnyBackup));
   MAINSTAY_RETURN_IF_ERROR(deleter->DeleteBelow(folder + "wal/", [&](absl::string_view name) {
-    return ParseWalObject(absl::StrCat("wal/", name), archive.info.segment).has_value();
+    return ParseBelowWal(name, archive.info).has_value();
   }));
   return deleter->Delete(folder + "archive.json").status();
 }
@@ -258,7 +267,7 @@ absl::Status Expire(store::ObjectStore* store, const Expiry& plan, int64_t now_m
     MAINSTAY_RETURN_IF_ERROR(DeleteBackups(&deleter, archive, &wal_before));
     MAINSTAY_RETURN_IF_ERROR(DeleteUnfinished(store, &deleter, archive, NewId(now_ms - kUnfinishedMs)));
     MAINSTAY_RETURN_IF_ERROR(deleter.DeleteBelow(folder + "wal/", [&](absl::string_view name) {
-      const auto wal = ParseWalObject(absl::StrCat("wal/", name), archive.info.segment);
+      const auto wal = ParseBelowWal(name, archive.info);
       // Keep one more segment: it shows the next primary where to resume (wal_archiver_resume.cc).
       return wal && wal->kind != WalObject::Kind::kHistory &&
              wal->start + 2 * archive.info.segment <= wal_before;

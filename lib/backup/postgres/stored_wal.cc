@@ -46,7 +46,7 @@ absl::Status StoredWal::Roll(Pass* pass, uint64_t from, uint64_t to, int pages) 
     if (pages == 0) return absl::OkStatus();
     MAINSTAY_ASSIGN_OR_RETURN(
         const std::vector<store::ObjectInfo> page,
-        store_->List({folder + "wal/", pass->after, kWalNamesAPage}, kNoDeadlineOfItsOwn));
+        store_->List({folder + "wal/", pass->after, kWalNamesAPage, WithoutPieces}, kNoDeadlineOfItsOwn));
     for (const store::ObjectInfo& object : page) {
       const auto wal = ParseWalObject(absl::string_view(object.name).substr(folder.size()), info_.segment);
       const bool piece = wal && wal->kind == WalObject::Kind::kTail;

@@ -20,7 +20,8 @@ namespace mainstay::backup {
 
 using engine::postgres::FormatLsn;
 
-constexpr char kNoArchiveSlot[] = "no member had an archive slot, as after a demotion";
+constexpr char kNoArchiveSlot[] =
+    "no member had an archive slot, as after a demotion or with restore.cluster";
 constexpr char kSlotWasLost[] =
     "the storage was out of reach for so long that the server gave up WAL (slot_wal_cap)";
 
@@ -284,7 +285,7 @@ absl::StatusOr<bool> WalArchiver::IsStored(uint64_t segment_start, MonoTime dead
 
 absl::StatusOr<std::optional<uint64_t>> WalArchiver::FirstStored(uint64_t from, MonoTime deadline) {
   const std::string folder = info_.Folder();
-  store::ListQuery query{folder + "wal/", absl::StrCat(folder, "wal/", FileOf(from)), 100};
+  store::ListQuery query{folder + "wal/", absl::StrCat(folder, "wal/", FileOf(from)), 100, WithoutPieces};
   for (;;) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::vector<store::ObjectInfo> page, store_->List(query, deadline));
     for (const store::ObjectInfo& object : page) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
@@ -80,11 +81,30 @@ absl::StatusOr<WalIndex> WalIndex::Read(store::ObjectStore* store, const Archive
     const auto wal = ParseWalObject(absl::string_view(object.name).substr(folder.size()), info.segment);
     if (wal) out.Add(*wal, object);
   };
-  MAINSTAY_RETURN_IF_ERROR(store->ListAll(
-      folder + "wal/",
-      absl::StrCat(folder, "wal/", engine::postgres::WalFileName(timeline, start, info.segment)), add,
-      deadline));
+  std::set<Place> skipped;
+  const auto enter = [&](absl::string_view name) {
+    if (const auto wal = ParseTailFolder(name.substr(folder.size()), info.segment))
+      skipped.emplace(wal->timeline, wal->start);
+    return false;
+  };
+  const std::string first =
+      absl::StrCat(folder, "wal/", engine::postgres::WalFileName(timeline, start, info.segment));
+  MAINSTAY_RETURN_IF_ERROR(
+      store->ListEach({.prefix = folder + "wal/", .after = first, .enter = enter}, add, deadline));
+  MAINSTAY_RETURN_IF_ERROR(out.ListPieces(skipped, add));
   return out;
+}
+
+// The pieces of a stored segment add only their times, and the last folder of a run has the latest.
+absl::Status WalIndex::ListPieces(const std::set<Place>& skipped, const store::ObjectStore::Each& add) const {
+  for (auto place = skipped.begin(); place != skipped.end(); ++place) {
+    const auto next = std::next(place);
+    const Run* const run = Find(*place).first;
+    if (run != nullptr && next != skipped.end() && Find(*next).first == run) continue;
+    const std::string file = engine::postgres::WalFileName(place->first, place->second, info_.segment);
+    MAINSTAY_RETURN_IF_ERROR(store_->ListAll(info_.Folder() + TailFolder(file), "", add, deadline_));
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<WalIndex> WalIndex::ReadTimelines(store::ObjectStore* store, const ArchiveInfo& info,

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -74,6 +75,8 @@ class WalIndex {
   WalIndex(store::ObjectStore* store, const ArchiveInfo& info, MonoTime deadline)
       : store_(store), info_(info), deadline_(deadline) {}
   void Add(const WalObject& object, const store::ObjectInfo& info);
+  // Lists those of the skipped folders of pieces that matter.
+  absl::Status ListPieces(const std::set<Place>& skipped, const store::ObjectStore::Each& add) const;
   bool HasLog(uint32_t timeline) const;
   // The histories that lead from `timeline` to the newest one that has WAL.
   std::vector<uint32_t> Later(uint32_t timeline) const;

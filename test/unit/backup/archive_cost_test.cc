@@ -97,7 +97,7 @@ TEST_P(ArchiveCostTest, ExpiryOfADay) {
   EXPECT_LT(requests, kHoursAYear + 1500);
 }
 
-// Each folder takes a request: a backup, and the pieces of a segment if they cannot be deleted.
+// Each backup's folder takes a request. The pieces of finished segments take none, even if they cannot be deleted.
 TEST_P(ArchiveCostTest, Azure) {
   for (int i = 0; i < kHoursAYear; ++i) Backup();
   CountingAzure azure(storage_);
@@ -114,12 +114,11 @@ TEST_P(ArchiveCostTest, Azure) {
   EXPECT_LT(CostliestLook(), 1500);
   EXPECT_EQ(survey_->summary().newest.ended_ms, now_ - kHour);
   EXPECT_TRUE(survey_->summary().findings.empty());
-  const int folders = GetParam() ? 3 * kHoursAYear : 0;
   const auto read = [&] { EXPECT_TRUE(ReadCatalog(&azure, "pg", MonoTime::Never()).ok()); };
-  EXPECT_LT(Requests(read), 2 * kHoursAYear + folders + 1000);
+  EXPECT_LT(Requests(read), 2 * kHoursAYear + 1000);
   const Retention retention{"pg", info_.id, "", (kHoursAYear - 24) * kHour};
   const auto expire = [&] { EXPECT_EQ(ApplyRetention(&azure, retention, now_).ok(), !GetParam()); };
-  EXPECT_LT(Requests(expire), 3 * kHoursAYear + 2 * folders + 5000);
+  EXPECT_LT(Requests(expire), 3 * kHoursAYear + 5000);
 }
 
 TEST(Listing, AYearOfHourlyOnesFitsIntoAMessage) {

@@ -23,7 +23,7 @@ TEST_F(WalArchiverTest, ASlotThatIsDroppedAfterARestoreIsNotBlamedOnIt) {
   EXPECT_EQ(next_reason(), kBeganByRestore);
   // Archives of the same second sort randomly, so leave only one predecessor.
   ASSERT_EQ(store_.Delete(first + "archive.json", In(10s)), absl::OkStatus());
-  EXPECT_EQ(next_reason(), "no member had an archive slot, as after a demotion");
+  EXPECT_EQ(next_reason(), "no member had an archive slot, as after a demotion or with restore.cluster");
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "lib/backup/postgres/restore_plan.h"
 #include "lib/backup/postgres/retention.h"
 #include "lib/backup/postgres/wal_histories.h"
+#include "test/unit/backup/azure_case.h"
 #include "test/unit/backup/survey_case.h"
 
 namespace mainstay::backup {
@@ -355,6 +356,34 @@ TEST_F(SurveyTest, TheNewestDump) {
   EXPECT_THAT(find(dump.id).lost, HasSubstr("has 0 of 1 bytes"));
   Lose(DumpFolder("pg", dump.id));
   EXPECT_THAT(find(dump.id).lost, HasSubstr(dump.id + "/done.json is missing"));
+}
+
+// Azure takes a request for each folder, and a retention policy keeps the pieces of every segment.
+TEST_F(SurveyTest, PiecesThatCannotBeDeletedCostARestoreNoRequests) {
+  const BackupInfo backup = Backup();
+  const auto requests = [&] {
+    CountingAzure azure(storage_);
+    const auto read = [&](store::ObjectStore* store) {
+      return ReadWal(store, info_, backup.start, backup.timeline, MonoTime::Never()).value();
+    };
+    const WalChain all = read(storage_);
+    storage_->requests = 0;
+    const WalChain few = read(&azure);
+    EXPECT_EQ(std::tie(few.end, few.proven_ms, few.missing, few.stored_bytes),
+              std::tie(all.end, all.proven_ms, all.missing, all.stored_bytes));
+    return storage_->requests;
+  };
+  AnHour(3, 2);
+  const int at_first = requests();
+  for (int i = 0; i < 50; ++i) AnHour(3, 2);
+  EXPECT_EQ(requests(), at_first);
+  Lose(tail_);  // only the pieces of a finished segment tell the time
+  EXPECT_LE(requests(), at_first);
+  AnHour(3, 2);
+  Failover();
+  AnHour(3, 2);
+  Lose(Segment(next_ - 30));
+  EXPECT_LT(requests(), at_first + 6);
 }
 
 }  // namespace
