@@ -135,7 +135,7 @@ int PrintListing(const backup::Listing& listing, const std::string& cluster, con
                     " older backups and dumps are not shown; on a member, all are.\n");
   for (const std::string& object : catalog->damaged)
     absl::StrAppend(&ranges, "Damaged, and left out: ", Printable(object), "\n");
-  if (catalog->archives.empty() && listing.dumps.empty()) {
+  if (catalog->archives.empty() && catalog->damaged.empty() && listing.dumps.empty()) {
     *program.out << "Nothing of " << cluster << " is in " << where << ".\n";
     return kExitOk;
   }

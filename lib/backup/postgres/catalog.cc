@@ -88,6 +88,16 @@ absl::StatusOr<ArchiveEntry> ReadArchive(ObjectStore* store, const ArchiveInfo& 
   return out;
 }
 
+// Whether a folder without archive.json is more than what retention could not delete of an old archive.
+absl::StatusOr<bool> HasLostItsInfo(ObjectStore* store, const std::string& folder, bool newest,
+                                    MonoTime deadline) {
+  if (newest) return true;
+  std::map<std::string, std::string> bad;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<BackupInfo> backups,
+                            ReadBackups(store, folder, deadline, &bad));
+  return !backups.empty() || !bad.empty();
+}
+
 }  // namespace
 
 absl::StatusOr<bool> IsAbandoned(const BackupInfo& backup, WalIndex* wal) {
@@ -184,7 +194,17 @@ absl::StatusOr<Catalog> ReadCatalog(ObjectStore* store, const std::string& clust
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> ids, ListArchives(store, cluster, deadline));
   for (const std::string& id : ids) {
     const absl::StatusOr<ArchiveInfo> info = ReadArchiveInfo(store, cluster, id, deadline);
-    if (absl::IsNotFound(info.status())) continue;  // without archive.json it has nothing to restore
+    if (absl::IsNotFound(info.status())) {
+      const std::string folder = absl::StrCat(cluster, "/", id, "/");
+      MAINSTAY_ASSIGN_OR_RETURN(const bool needed, HasLostItsInfo(store, folder, id == ids.back(), deadline));
+      if (needed) {
+        out.damaged.push_back(
+            absl::StrCat(folder,
+                         "archive.json is missing, so the rest of that folder cannot be read; "
+                         "bring it back or write it again (docs/RESTORE.md)"));
+      }
+      continue;
+    }
     if (IsDamage(info.status())) {
       out.damaged.emplace_back(info.status().message());
       continue;

@@ -89,6 +89,13 @@ std::string Ranges(const Catalog& catalog) {
   return out.empty() ? "" : absl::StrCat("there is every second of ", absl::StrJoin(out, ", "));
 }
 
+// For the end of an error: what is sought may be among the objects that cannot be read.
+std::string DamageNote(const Catalog& catalog) {
+  if (catalog.damaged.empty()) return "";
+  return absl::StrCat(". Damaged, and left out: ", catalog.damaged.back(),
+                      catalog.damaged.size() > 1 ? "; `mainstay backup list` names more" : "");
+}
+
 // A WAL position certainly after `target_ms`: the end of the second backup begun after it, since a standby's
 // backup may lag a little.
 uint64_t WalBoundAfter(int64_t target_ms, const ArchiveEntry& entry) {
@@ -224,7 +231,8 @@ absl::Status SelectBackup(const std::string& id, Catalog* catalog) {
       return absl::OkStatus();
     }
   }
-  return absl::NotFoundError(absl::StrCat("there is no backup ", id, "; see `mainstay backup list`"));
+  return absl::NotFoundError(
+      absl::StrCat("there is no backup ", id, "; see `mainstay backup list`", DamageNote(*catalog)));
 }
 
 absl::StatusOr<Catalog> ReadCatalogOf(store::ObjectStore* store, const ArchiveName& name, MonoTime deadline) {
@@ -233,7 +241,8 @@ absl::StatusOr<Catalog> ReadCatalogOf(store::ObjectStore* store, const ArchiveNa
   Catalog out = HistoryOf(all, name.archive);
   if (!out.archives.empty()) return out;
   return absl::NotFoundError(absl::StrCat("there is no archive ", name.archive, " of ", name.cluster, " in ",
-                                          store->Describe(), "; see `mainstay backup list`"));
+                                          store->Describe(), "; see `mainstay backup list`",
+                                          DamageNote(all)));
 }
 
 uint64_t WalBytes(const RestorePlan& plan) {
@@ -255,6 +264,9 @@ static absl::StatusOr<RestorePlan> PlanAmong(store::ObjectStore* store, const Ca
                                              MonoTime deadline) {
   const bool nothing = std::all_of(catalog.archives.begin(), catalog.archives.end(),
                                    [](const ArchiveEntry& a) { return a.backups.empty(); });
+  if (nothing && !catalog.damaged.empty())
+    return absl::NotFoundError(
+        absl::StrCat("no base backup in ", store->Describe(), " can be read", DamageNote(catalog)));
   if (nothing) {
     return absl::NotFoundError(
         absl::StrCat("there is no complete base backup in ", store->Describe(),
@@ -268,7 +280,8 @@ static absl::StatusOr<RestorePlan> PlanAmong(store::ObjectStore* store, const Ca
         FormatUtcMillis(target_ms), " cannot be restored; ", ranges,
         ranges.empty() ? "there is" : ", and, without a time,", " the newest state",
         later ? " (an idle cluster uploads up to 5 minutes late; if it had writes, see `mainstay status`)"
-              : ""));
+              : "",
+        DamageNote(catalog)));
   }
   if (choices.size() > 1) return SeveralClusters(choices, store->Describe());
   const ArchiveEntry& archive = *choices[0].archive;

@@ -193,6 +193,29 @@ TEST_F(CatalogTest, ADamagedObjectHidesNothingElse) {
   EXPECT_THAT(catalog->damaged, ElementsAre(HasSubstr(other), HasSubstr(done)));
 }
 
+TEST_F(CatalogTest, AMissingArchiveJsonIsNamed) {
+  const ArchiveInfo a = Archive("01:00:00", 3), b = Archive("03:00:00", 9);
+  Backup(a, "02:00:00", 3 * kTestSegment + 40, 3 * kTestSegment + 300);
+  Tail(a, File(1, 3), 0, 900, "02:30:00");
+  Tail(b, File(1, 9), 0, 900, "04:00:00");
+  const std::string of_a = a.Folder() + "archive.json", of_b = b.Folder() + "archive.json";
+  ASSERT_TRUE(store_->Delete(of_b, In(10s)).ok());
+  EXPECT_THAT(Plan("")->lost, HasSubstr(of_b)) << "the earlier archive is not the newest state";
+  EXPECT_THAT(Plan("03:30:00").status().ToString(), HasSubstr(of_b));
+  EXPECT_THAT(ReadCatalogOf(store_.get(), {"pg", b.id}, In(10s)).status().ToString(), HasSubstr(of_b));
+  Put(of_b, ToJson(b));
+  ASSERT_TRUE(store_->Delete(of_a, In(10s)).ok());
+  EXPECT_THAT(Plan("").status().ToString(), HasSubstr(of_a));
+}
+
+TEST_F(CatalogTest, WalThatRetentionCouldNotDeleteIsNoDamage) {
+  const ArchiveInfo a = Archive("01:00:00", 3);
+  Archive("03:00:00", 9);
+  Segments(a, 1, 3, 5);
+  ASSERT_TRUE(store_->Delete(a.Folder() + "archive.json", In(10s)).ok());
+  EXPECT_THAT(ReadCatalog(store_.get(), "pg", In(10s))->damaged, ElementsAre());
+}
+
 // For a time long ago the WAL since then is not copied.
 TEST_F(CatalogTest, NoMoreWalThanNeeded) {
   const ArchiveInfo a = Archive("01:00:00", 3);
