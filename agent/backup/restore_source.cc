@@ -4,6 +4,7 @@
 #include <system_error>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
@@ -11,12 +12,15 @@
 #include "lib/backup/postgres/former_files.h"
 #include "lib/backup/postgres/restore.h"
 #include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/server/libraries.h"
 #include "lib/backup/postgres/server/recover.h"
 #include "lib/backup/transfer_store.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/postgres/conf/conf.h"
 #include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/datadir/restore_note.h"
 #include "lib/engine/postgres/datadir/wal_volume.h"
 #include "lib/store/object_store.h"
 
@@ -80,6 +84,23 @@ void DropUnfinishedRestore(const std::string& data_dir) {
   for (const char* suffix : {".wal", ".tablespaces", ".resume"}) RemoveAll(beside + suffix);
 }
 
+// The new cluster's parameters replace those in mainstay.conf, so only the libraries of the other files matter.
+absl::StatusOr<std::string> OmitInheritedLibraries(const Config& config, const std::string& dir, int major) {
+  std::string conf;
+  for (const auto& [name, value] : config.postgresql.parameters)
+    if (absl::EqualsIgnoreCase(name, "dynamic_library_path"))
+      conf = absl::StrCat(name, " = ", backup::QuoteSetting(value), "\n");
+  MAINSTAY_RETURN_IF_ERROR(
+      AtomicWriteFile(absl::StrCat(dir, "/", engine::postgres::kConfName), conf, {.mode = 0600}));
+  return backup::OmitMissingLibraries(dir, {config.shim_socket, config.postgresql.data_dir, major});
+}
+
+std::string DescribeLoss(const backup::RestorePlan& plan) {
+  if (plan.lost.empty()) return "";
+  return absl::StrCat("It lacks the last writes of ", plan.archive.cluster, ": ", plan.lost,
+                      ". If the storage can bring back what is missing, restore again into a new cluster");
+}
+
 absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string& dir, int major,
                                         const std::function<bool(std::string)>& say) {
   const RestoreConfig& r = config.restore;
@@ -100,6 +121,10 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
     Log(mainstay::LogLevel::kError, "backup", "later writes cannot be restored", {{"why", plan.lost}});
   backup::Restore restore(plan, dir, store.get(), RestoreWorkDir(config.postgresql.data_dir));
   MAINSTAY_RETURN_IF_ERROR(UnpackBackup(plan, &restore, store.get(), wal_folder, say));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string libraries, OmitInheritedLibraries(config, dir, major));
+  std::vector<std::string> lacks = {DescribeLoss(plan), restore.Warning(), libraries};
+  std::erase(lacks, "");
+  MAINSTAY_RETURN_IF_ERROR(engine::postgres::WriteRestoreNote(dir, absl::StrJoin(lacks, ". "), UnixMillis()));
   return restore.Settings();
 }
 
@@ -149,7 +174,12 @@ void BootstrapFromArchive(const Config& config, engine::postgres::Options* optio
                               const std::function<bool(std::string)>& say) {
     return RestoreInto(config, dir, major, say);
   };
-  options->restored = [config] { RemoveAll(RestoreWorkDir(config.postgresql.data_dir) + ".wal"); };
+  options->restored = [dir = config.postgresql.data_dir] {
+    RemoveAll(RestoreWorkDir(dir) + ".wal");
+    if (const absl::Status renewed = engine::postgres::RenewRestoreNote(dir, UnixMillis()); !renewed.ok())
+      Log(mainstay::LogLevel::kWarn, "backup", "the warning of what the restore left out may end early",
+          {{"error", renewed}});
+  };
 }
 
 }  // namespace mainstay::agent

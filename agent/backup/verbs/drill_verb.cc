@@ -186,6 +186,7 @@ int RunDrill(const BackupFlags& flags, const CommonFlags& common, const Program&
   const backup::DrillResult result =
       archive->of_redis ? RunRedisDrill(*archive, *options, *parameters, &progress) : drill.Run(on_progress);
   progress.Clear();
+  if (!drill.warning().empty()) *program.err << "WARNING: " << Printable(drill.warning()) << "\n";
   if (IsMachineReadable(common)) *program.out << FormatMachineReadable(backup::ToJson(result), common);
   if (!result.problem.empty()) return FailVerb(kVerb, absl::DataLossError(result.problem), program);
   if (!IsMachineReadable(common))

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 #include <system_error>
 #include <utility>
@@ -11,13 +12,17 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "lib/backup/postgres/restore.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf/conf.h"
 #include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/own_conf.h"
+#include "lib/engine/postgres/sql/risks.h"
 
 namespace mainstay::backup {
 namespace {
@@ -44,7 +49,8 @@ std::pair<std::string, std::string> AlteredParameter(absl::string_view line) {
   const std::pair<absl::string_view, absl::string_view> sides = absl::StrSplit(line, absl::MaxSplits('=', 1));
   const absl::string_view value = absl::StripAsciiWhitespace(sides.second);
   return {absl::AsciiStrToLower(absl::StripAsciiWhitespace(sides.first)),
-          std::string(absl::StripSuffix(absl::StripPrefix(value, "'"), "'"))};
+          absl::StrReplaceAll(absl::StripSuffix(absl::StripPrefix(value, "'"), "'"),
+                              {{"''", "'"}, {"\\\\", "\\"}})};
 }
 
 bool LacksTlsFile(const std::string& dir, const Parameters& parameters) {
@@ -126,7 +132,69 @@ absl::StatusOr<std::vector<std::string>> ResetInherited(const std::string& dir,
   return out;
 }
 
+// Filters the values of the parameters that list preload libraries.
+struct LibraryFilter {
+  const IsMissingLibrary& is_missing;
+  std::string search_path;
+  std::set<std::string> dropped;
+
+  // The line that sets the parameter without its missing libraries; nullopt if the value may stay.
+  std::optional<std::string> Rewrite(const std::string& name, const std::string& value) {
+    const bool plugins = name == "local_preload_libraries";
+    if (!plugins && name != "shared_preload_libraries" && name != "session_preload_libraries")
+      return std::nullopt;
+    const std::vector<std::string> all = engine::postgres::LibraryNames(value);
+    std::vector<std::string> kept;
+    for (const std::string& library : all) {
+      if (is_missing(plugins && !absl::StrContains(library, '/') ? "$libdir/plugins/" + library : library,
+                     search_path)) {
+        dropped.insert(absl::StrCat(library, " (", name, ")"));
+      } else {
+        kept.push_back(absl::StrCat("\"", library, "\""));
+      }
+    }
+    if (kept.size() == all.size()) return std::nullopt;
+    return absl::StrCat(name, " = ", QuoteSetting(absl::StrJoin(kept, ", ")));
+  }
+};
+
 }  // namespace
+
+absl::StatusOr<std::vector<std::string>> DropLibraries(const std::string& dir,
+                                                       const IsMissingLibrary& is_missing) {
+  const Parameters own = engine::postgres::ReadOwnConf(dir);
+  const auto own_path = own.find("dynamic_library_path");
+  LibraryFilter filter{is_missing, own_path == own.end() ? "$libdir" : own_path->second, {}};
+  std::vector<std::pair<std::string, std::string>>
+      generated;  // path and text, in the order that the server reads them
+  for (const char* file : {engine::postgres::kConfName, "postgresql.auto.conf"}) {
+    const std::string path = absl::StrCat(dir, "/", file);
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadConfOrNothing(path));
+    for (const absl::string_view line : absl::StrSplit(text, '\n'))
+      if (auto [name, value] = AlteredParameter(line); name == "dynamic_library_path")
+        filter.search_path = value;
+    generated.emplace_back(path, text);
+  }
+  for (const auto& [path, text] : generated) {
+    std::vector<std::string> lines = absl::StrSplit(text, '\n');
+    for (std::string& line : lines) {
+      const auto [name, value] = AlteredParameter(line);
+      line = filter.Rewrite(name, value).value_or(line);
+    }
+    if (const std::string rewritten = absl::StrJoin(lines, "\n"); rewritten != text)
+      MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(path, rewritten, {.mode = 0600}));
+  }
+  std::string overrides;  // the value may come from an included file, which need not be the restore's own
+  for (const auto& [name, value] : own)
+    if (const auto line = filter.Rewrite(name, value)) absl::StrAppend(&overrides, *line, "\n");
+  if (!overrides.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(std::string conf, ReadConfOrNothing(dir + "/postgresql.conf"));
+    absl::StrAppend(&conf, "\n# Without libraries that were missing at a restore.\n", overrides);
+    if (engine::postgres::Exists(generated[0].first)) conf = engine::postgres::WithInclude(conf);
+    MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(dir + "/postgresql.conf", conf, {.mode = 0600}));
+  }
+  return std::vector<std::string>(filter.dropped.begin(), filter.dropped.end());
+}
 
 absl::StatusOr<std::vector<std::string>> DropInheritedSettings(const std::string& dir) {
   return ResetInherited(dir, {std::begin(kArchiving), std::end(kArchiving)});

@@ -3,6 +3,7 @@
 #ifndef MAINSTAY_LIB_BACKUP_POSTGRES_COPY_SETTINGS_H_
 #define MAINSTAY_LIB_BACKUP_POSTGRES_COPY_SETTINGS_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,12 @@ absl::StatusOr<std::vector<std::string>> DropInheritedSettings(const std::string
 // TLS that only the restored configuration sets up, with files that are gone. Returns those parameters.
 absl::StatusOr<std::vector<std::string>> KeepTlsFiles(const std::string& present,
                                                       const std::string& restored);
+
+// Removes libraries from shared_, session_ and local_preload_libraries, in each configuration file of `dir`. Returns
+// them, as "name (parameter)". `is_missing` gets a library as LOAD takes it, and dynamic_library_path.
+using IsMissingLibrary = std::function<bool(const std::string& library, const std::string& search_path)>;
+absl::StatusOr<std::vector<std::string>> DropLibraries(const std::string& dir,
+                                                       const IsMissingLibrary& is_missing);
 
 }  // namespace mainstay::backup
 

@@ -87,7 +87,7 @@ absl::StatusOr<CopyPlan> PlanCopy(Connection* leader, const std::string& data_di
   MAINSTAY_RETURN_IF_ERROR(leader->Query(kTimeout, {"10min"}, deadline).status());
   MAINSTAY_ASSIGN_OR_RETURN(const Rows files, leader->Query(kFiles, {}, deadline));
   MAINSTAY_RETURN_IF_ERROR(leader->Query(kTimeout, {"10s"}, deadline).status());
-  const CopyFolders folders(member, system_id);
+  const CopyFolders folders(data_dir, member, system_id);
   CopyPlan plan;
   uint64_t inside = 0;
   for (int i = 0; i < files.size(); ++i) {

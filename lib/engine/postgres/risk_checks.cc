@@ -9,7 +9,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/conf/passwords.h"
+#include "lib/engine/postgres/datadir/restore_note.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/sql/names.h"
 #include "lib/engine/postgres/sql/risks.h"
@@ -266,6 +268,8 @@ void PostgresEngine::CheckRisks(MonoTime deadline) {
   checked.Update(certificate.status());
   board_.Track("The periodic checks of settings, slots and certificates fail, so warnings may be missing",
                checked);
+  if (std::string note = RestoreNoteWarning(dir_.path(), UnixMillis()); !note.empty())
+    found.push_back(std::move(note));
   const absl::Status passwords = LoadPasswords(options_).status();
   if (!passwords.ok())
     found.push_back(absl::StrCat(passwords.message(),

@@ -101,24 +101,29 @@ absl::Status TrialCluster::Lock() {
   }
 }
 
-absl::Status TrialCluster::Create() {
+absl::Status TrialCluster::Create(shim::Tool initdb) {
   killed_ = false;
   if (!lock_.has_value()) MAINSTAY_RETURN_IF_ERROR(Lock());
   if (Exists(dir_)) MAINSTAY_RETURN_IF_ERROR(Run(shim::Tool::kRemoveStale, {dir_}).status());
   MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult result,
-                            Run(shim::Tool::kInitdb, {"-D", dir_, "-N", "--no-locale", "-E", "UTF8", "-U",
-                                                      "trial", "-A", "reject", "--wal-segsize=1"}));
+                            Run(initdb, {"-D", dir_, "-N", "--no-locale", "-E", "UTF8", "-U", "trial", "-A",
+                                         "reject", "--wal-segsize=1"}));
   if (!result.ok()) return absl::InternalError(absl::StrCat("initdb: ", Cut(result.err, 300)));
   return WriteUnsynced(dir_ + "/postgresql.conf", kTrialConf, O_APPEND);
 }
 
-absl::StatusOr<shim::ToolResult> TrialCluster::RunScript(const char* database, const std::string& script) {
+absl::StatusOr<shim::ToolResult> TrialCluster::TryScript(const char* database, const std::string& script) {
   const std::string input = dir_ + ".sql";
   MAINSTAY_RETURN_IF_ERROR(WriteUnsynced(input, script, O_TRUNC));
   absl::StatusOr<shim::ToolResult> result =
       Run(shim::Tool::kRecover, {"--single", "-D", dir_, "--input=" + input, database});
   if (absl::IsInvalidArgument(result.status()))
     return absl::FailedPreconditionError("this member's shim is of an older version; restart the member");
+  return result;
+}
+
+absl::StatusOr<shim::ToolResult> TrialCluster::RunScript(const char* database, const std::string& script) {
+  absl::StatusOr<shim::ToolResult> result = TryScript(database, script);
   if (result.ok() && !result->ok())
     return absl::InternalError(absl::StrCat("postgres: ", result->Describe(), ": ", Cut(result->err, 300)));
   return result;
@@ -155,6 +160,16 @@ absl::StatusOr<std::vector<TrialCluster::Answer>> TrialCluster::Ask(
   if (out.size() == questions.size()) return out;
   return absl::InternalError(absl::StrCat("postgres answered ", out.size(), " of ", questions.size(),
                                           " questions: ", Cut(result.err, 300)));
+}
+
+absl::StatusOr<bool> TrialCluster::CanLoad(const std::string& library, const std::string& search_path) {
+  // A library that must be preloaded may end the server, so its exit status says nothing.
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const shim::ToolResult result,
+      TryScript(kFirstDatabase,
+                absl::StrCat("SET log_error_verbosity = verbose\nSET dynamic_library_path = ",
+                             EscapedLiteral(search_path), "\nLOAD ", EscapedLiteral(library), "\n")));
+  return !absl::StrContains(result.err, ", dfmgr.c:");  // the location of an error of the dynamic loader
 }
 
 absl::Status TrialCluster::Remove() {

@@ -36,11 +36,15 @@ class TrialCluster {
       : shim_(shim), dir_(data_dir + ".check"), canceller_(canceller), deadline_(deadline) {}
 
   absl::StatusOr<int> Major();  // needs no cluster
-  absl::Status Create();
+  absl::Status Create(
+      shim::Tool initdb = shim::Tool::kInitdb);  // kInitScratch works beside a running database
   // Creates kOtherDatabase anew, with these options of CREATE DATABASE.
   absl::StatusOr<Answer> CreateDatabase(const std::string& options);
   // Each question ends with a query for one value.
   absl::StatusOr<std::vector<Answer>> Ask(const char* database, const std::vector<std::string>& questions);
+  // Whether the server finds and links the library; its own code may still refuse a session's LOAD.
+  // `search_path`: dynamic_library_path.
+  absl::StatusOr<bool> CanLoad(const std::string& library, const std::string& search_path);
   // The shim has killed a program since Create, as it does after each failed bootstrap. Begin again with Create.
   bool killed() const { return killed_; }
   absl::Status Remove();  // also after a failed Create
@@ -48,6 +52,7 @@ class TrialCluster {
  private:
   absl::Status Lock();
   absl::StatusOr<shim::ToolResult> Run(shim::Tool tool, const std::vector<std::string>& args);
+  absl::StatusOr<shim::ToolResult> TryScript(const char* database, const std::string& script);
   absl::StatusOr<shim::ToolResult> RunScript(const char* database, const std::string& script);
 
   shim::Client* const shim_;

@@ -274,6 +274,31 @@ TEST(InheritedSettings, ANewClusterKeepsNeitherArchivingNorTlsWithoutItsFiles) {
   EXPECT_EQ(*ReadFile(dir.path() + "/postgresql.auto.conf", 999), "work_mem = '8MB'\n");
 }
 
+TEST(InheritedSettings, OnlyMissingLibrariesAreDropped) {
+  const store::TempDir dir;
+  const auto write = [&](const std::string& name, const std::string& text) {
+    ASSERT_EQ(AtomicWriteFile(dir.path() + "/" + name, text), absl::OkStatus());
+  };
+  const auto read = [&](const std::string& name) { return *ReadFile(dir.path() + "/" + name, 999); };
+  write("postgresql.conf", "include 'more.conf'\ninclude 'mainstay.conf'\n");
+  write("more.conf", "shared_preload_libraries 'gone,kept'  # of old\n");
+  write("mainstay.conf", "shared_preload_libraries = 'kept'\nlocal_preload_libraries = 'kept'\n");
+  write("postgresql.auto.conf",
+        "session_preload_libraries = '\"it''s\", gone'\ndynamic_library_path = '/own'\n");
+  const auto is_missing = [](const std::string& library, const std::string& path) {
+    return path != "/own" || (library != "kept" && library != "it's");
+  };
+  EXPECT_THAT(*DropLibraries(dir.path(), is_missing),
+              ElementsAre("gone (session_preload_libraries)", "gone (shared_preload_libraries)",
+                          "kept (local_preload_libraries)"));
+  EXPECT_EQ(engine::postgres::ReadOwnConf(dir.path()).at("shared_preload_libraries"), "\"kept\"");
+  EXPECT_THAT(read("postgresql.conf"), ::testing::EndsWith("include 'mainstay.conf'\n"));
+  EXPECT_EQ(read("mainstay.conf"), "shared_preload_libraries = 'kept'\nlocal_preload_libraries = ''\n");
+  EXPECT_EQ(read("postgresql.auto.conf"),
+            "session_preload_libraries = '\"it''s\"'\ndynamic_library_path = '/own'\n");
+  EXPECT_THAT(*DropLibraries(dir.path(), is_missing), ElementsAre());
+}
+
 TEST(InheritedSettings, ARestoreInPlaceKeepsThePresentTlsFiles) {
   const store::TempDir dir;
   const std::string present = dir.path() + "/data", restored = dir.path() + "/earlier";

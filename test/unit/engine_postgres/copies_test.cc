@@ -8,6 +8,7 @@
 #include <fstream>
 #include <string>
 
+#include "lib/engine/postgres/datadir/restore_note.h"
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/volumes.h"
 
@@ -64,13 +65,45 @@ class TablespacesTest : public testing::Test {
   static MonoTime Soon() { return BootClock().Now() + std::chrono::seconds(10); }
 
   std::string root_, fast_, data_;
-  const CopyFolders folders_{"b", "71"};
+  const CopyFolders folders_{"/b/data", "b", "71"};
 };
+
+using RestoreNoteTest = TablespacesTest;
+
+TEST_F(RestoreNoteTest, WarnsForADayAfterTheReplay) {
+  constexpr int64_t kThen = 1'800'000'000'000, kDay = 24 * 3600'000;
+  const auto warns = [&](int64_t now) {
+    return RestoreNoteWarning(data_, now).find("It lacks WAL") != std::string::npos;
+  };
+  EXPECT_TRUE(RenewRestoreNote(data_, kThen).ok());
+  EXPECT_EQ(RestoreNoteWarning(data_, kThen), "");
+  ASSERT_TRUE(WriteRestoreNote(data_, "It lacks WAL", kThen).ok());
+  EXPECT_TRUE(warns(kThen + kDay - 1));
+  EXPECT_FALSE(warns(kThen + kDay));
+  ASSERT_TRUE(RenewRestoreNote(data_, kThen + kDay).ok());
+  EXPECT_TRUE(warns(kThen + kDay));
+  ASSERT_TRUE(WriteRestoreNote(data_, "", kThen + kDay).ok());
+  EXPECT_FALSE(warns(kThen + kDay)) << "a later restore lacks nothing";
+}
 
 TEST_F(TablespacesTest, AFreeFolderIsUsedItself) {
   EXPECT_EQ(*folders_.Choose(fast_, Present()), fast_);
   EXPECT_EQ(*folders_.Choose(fast_ + "/mainstay-a-71-1", Present()), fast_) << "the leader's own is no model";
   EXPECT_EQ(*folders_.Choose(root_ + "/unseen", Present()), root_ + "/unseen");
+}
+
+TEST_F(TablespacesTest, ARestoredOneLiesBesideEachMembersOwnData) {
+  const CopyFolders folders(data_, "b", "71");
+  const std::string at_a = root_ + "/a/data.restored.tablespaces/16400",
+                    here = data_ + ".restored.tablespaces/16400";
+  Fill(at_a);
+  EXPECT_EQ(*folders.Choose(at_a, Present()), here);
+  EXPECT_EQ(*folders.Choose(at_a + "/mainstay-a-71-1", Present()), here);
+  Fill(here);
+  fs::create_symlink(here, data_ + "/pg_tblspc/16400");
+  EXPECT_EQ(*folders.Choose(at_a, Present()), here + "/mainstay-b-71-1");
+  const std::string same_path = data_ + ".restored-1.tablespaces/16400";  // as in pods
+  EXPECT_EQ(*folders.Choose(same_path, Present()), same_path);
 }
 
 TEST_F(TablespacesTest, ThePresentCopyKeepsItsFiles) {

@@ -9,6 +9,7 @@
 #include "lib/backup/postgres/catalog.h"
 #include "lib/backup/postgres/copy_settings.h"
 #include "lib/backup/postgres/layout.h"
+#include "lib/backup/postgres/server/libraries.h"
 #include "lib/backup/postgres/server/make_dump.h"
 #include "lib/backup/postgres/server/postgres_primary.h"
 #include "lib/backup/postgres/server/recover.h"
@@ -207,14 +208,20 @@ absl::Status Drill::StartServer() {
 absl::Status Drill::Check(const DrillCheck& check) {
   postgres::Connection session(&canceller_);
   // Connect like an ordinary client, with the database's search_path and other settings.
-  const postgres::ConnectOptions login = {{"host", options_.socket_dir},
-                                          {"dbname", check.database},
-                                          {"user", options_.superuser},
-                                          {"application_name", "mainstay drill"},
-                                          {"client_encoding", "UTF8"}};
+  postgres::ConnectOptions login = {{"host", options_.socket_dir},
+                                    {"dbname", check.database},
+                                    {"user", options_.superuser},
+                                    {"application_name", "mainstay drill"},
+                                    {"client_encoding", "UTF8"}};
   const std::string what = absl::StrCat("the check \"", Cut(check.sql, 200), "\" in ", check.database);
-  if (const absl::Status open = session.Connect(login, Until(kAnswerPatience)); !open.ok())
-    return absl::Status(open.code(), absl::StrCat(what, ": ", open.message()));
+  if (const absl::Status open = session.Connect(login, Until(kAnswerPatience)); !open.ok()) {
+    // ALTER DATABASE or ALTER ROLE may name a library that is gone.
+    login.emplace_back("options", "-c session_preload_libraries= -c local_preload_libraries=");
+    if (!session.Connect(login, Until(kAnswerPatience)).ok())
+      return absl::Status(open.code(), absl::StrCat(what, ": ", open.message()));
+    absl::StrAppend(&warning_, warning_.empty() ? "" : ". ", "A check in ", check.database,
+                    " ran without the session's preload libraries: ", open.message());
+  }
   const absl::StatusOr<postgres::Rows> rows = session.Query(check.sql.c_str(), {}, Until(kCheckPatience));
   if (!rows.ok())
     return absl::Status(rows.status().code(), absl::StrCat(what, ": ", rows.status().message()));
@@ -267,6 +274,8 @@ absl::Status Drill::Try(const std::function<void(const RestoreProgress&)>& tell)
   restore.KeepFree(kRoomForServer);
   tell({absl::StrCat("restoring ", second, " from ", plan.backup.id)});
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
+  MAINSTAY_ASSIGN_OR_RETURN(warning_, OmitMissingLibraries(dir, {options_.shim_socket, options_.data_dir,
+                                                                 plan.backup.server_version / 10000}));
   MAINSTAY_RETURN_IF_ERROR(Recover(plan, restore, dir, &shim_, tell));
   MAINSTAY_RETURN_IF_ERROR(shim_.SwapDataDir(dir, Until(kStartPatience)).status());
   tell({"starting the server"});

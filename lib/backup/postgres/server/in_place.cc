@@ -15,6 +15,7 @@
 #include "absl/strings/strip.h"
 #include "lib/backup/postgres/copy_settings.h"
 #include "lib/backup/postgres/former_files.h"
+#include "lib/backup/postgres/server/libraries.h"
 #include "lib/backup/postgres/server/recover.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
@@ -35,12 +36,8 @@ constexpr Duration kSoon = std::chrono::minutes(1);
 
 MonoTime In(Duration wait) { return BootClock().Now() + wait; }
 
-// Before any replay, the server missed something that the backup's configuration names, such as a library or a
-// locale that the image no longer has.
-bool RefusedItsSettings(const absl::Status& replayed) {
-  return absl::StrContains(replayed.message(), "FATAL:  could not access file") ||
-         absl::StrContains(replayed.message(), "FATAL:  could not load library") ||
-         absl::StrContains(replayed.message(), "FATAL:  configuration file");
+void AddWarning(std::string* warnings, const std::string& warning) {
+  if (!warning.empty()) absl::StrAppend(warnings, warnings->empty() ? "" : ". ", warning);
 }
 
 // The shim runs one program at a time, and the replay of a restore that was killed takes a moment to end.
@@ -160,7 +157,7 @@ absl::Status InPlace::RemoveLeftovers() {
     MAINSTAY_RETURN_IF_ERROR(RemoveWhenFree(&shim_, left));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string system_id, data_.SystemId());
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> used, TablespacesInUse());
-  const postgres::CopyFolders folders(options_.member, system_id);
+  const postgres::CopyFolders folders(data_.path(), options_.member, system_id);
   for (const postgres::Tablespace& t : used)
     MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(t.folder, used, In(kSoon * 10)));
   return PlaceWal();
@@ -200,7 +197,7 @@ absl::Status InPlace::Check() {
 absl::Status InPlace::StartOver() {
   MAINSTAY_RETURN_IF_ERROR(RemoveLeftovers());
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present, TablespacesInUse());
-  const postgres::CopyFolders folders(options_.member, plan_.archive.system_id);
+  const postgres::CopyFolders folders(data_.path(), options_.member, plan_.archive.system_id);
   for (const BackupStream& stream : plan_.backup.streams) {
     if (folders_.contains(stream.name))
       MAINSTAY_RETURN_IF_ERROR(folders.RemoveLeftovers(stream.location, present, In(kSoon)));
@@ -212,7 +209,7 @@ absl::Status InPlace::StartOver() {
 // Places each restored tablespace on its present volume, beside the present copy.
 absl::Status InPlace::PlanCopy() {
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<postgres::Tablespace> present, TablespacesInUse());
-  const postgres::CopyFolders folders(options_.member, plan_.archive.system_id);
+  const postgres::CopyFolders folders(data_.path(), options_.member, plan_.archive.system_id);
   for (const BackupStream& stream : plan_.backup.streams) {
     if (!absl::StartsWith(stream.location, "/"))
       continue;  // the data directory, or a tablespace inside of it
@@ -250,6 +247,29 @@ void InPlace::Cancel() {
   store_->Interrupt();
 }
 
+absl::Status InPlace::Replay(const std::function<void(const RestoreProgress&)>& tell) {
+  const std::string dir = data_.Earlier();
+  const auto recover = [&]() -> absl::Status {
+    MAINSTAY_ASSIGN_OR_RETURN(
+        const std::string omitted,
+        OmitMissingLibraries(dir, {options_.shim_socket, data_.path(), plan_.backup.server_version / 10000}));
+    if (!absl::StrContains(warning_, omitted)) AddWarning(&warning_, omitted);
+    return Recover(plan_, *restore_, dir, &shim_, tell);
+  };
+  absl::Status replayed = recover();
+  // The server renames backup_label before it replays anything. So it has refused its settings, such as a locale
+  // that the image no longer has, and the member's present ones apply afterwards anyway.
+  if (absl::IsInternal(replayed) && postgres::Exists(dir + "/backup_label")) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string present,
+                              ReadFile(data_.In(postgres::kConfName), postgres::kMaxConfBytes));
+    MAINSTAY_RETURN_IF_ERROR(
+        AtomicWriteFile(absl::StrCat(dir, "/", postgres::kConfName), present, {.mode = 0600}));
+    replayed = recover();
+  }
+  if (replayed.ok() || warning_.empty()) return replayed;
+  return absl::Status(replayed.code(), absl::StrCat(replayed.message(), ". ", warning_));
+}
+
 absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tell) {
   const std::string dir = data_.Earlier();
   Restore& restore = *restore_;
@@ -259,22 +279,13 @@ absl::Status InPlace::Run(const std::function<void(const RestoreProgress&)>& tel
   MAINSTAY_RETURN_IF_ERROR(restore.Fetch(tell));
   warning_ = restore.Warning();
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(postgres::LinkWal(dir, wal_folder_));
-  absl::Status replayed = Recover(plan_, restore, dir, &shim_, tell);
-  if (RefusedItsSettings(replayed)) {
-    // The member's present parameters apply afterwards anyway.
-    MAINSTAY_ASSIGN_OR_RETURN(const std::string present,
-                              ReadFile(data_.In(postgres::kConfName), postgres::kMaxConfBytes));
-    MAINSTAY_RETURN_IF_ERROR(
-        AtomicWriteFile(absl::StrCat(dir, "/", postgres::kConfName), present, {.mode = 0600}));
-    replayed = Recover(plan_, restore, dir, &shim_, tell);
-  }
-  MAINSTAY_RETURN_IF_ERROR(replayed);
+  MAINSTAY_RETURN_IF_ERROR(Replay(tell));
   MAINSTAY_RETURN_IF_ERROR(CopyHistories(restore.WalDir(), dir + "/pg_wal"));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> reset, KeepTlsFiles(data_.path(), dir));
   if (!reset.empty())
-    absl::StrAppend(&warning_, warning_.empty() ? "" : ". ",
-                    "The TLS files of that time are gone, so the restored configuration no longer sets ",
-                    absl::StrJoin(reset, ", "));
+    AddWarning(&warning_,
+               "The TLS files of that time are gone, so the restored configuration no longer sets " +
+                   absl::StrJoin(reset, ", "));
   MAINSTAY_RETURN_IF_ERROR(shim_.RemoveStale(restore.WalDir(), In(kSoon * 10)));
   MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(dir));
   if (!wal_folder_.empty()) MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(wal_folder_));

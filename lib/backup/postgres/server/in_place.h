@@ -47,7 +47,7 @@ class InPlace {
   bool resumes() const { return restore_->kept_bytes() > 0; }  // after Check
   // After Check: why pg_wal cannot stay on its own volume; "" if it can, or has no such volume.
   const std::string& why_wal_moves() const { return why_wal_moves_; }
-  const std::string& warning() const { return warning_; }  // after Run: Restore::Warning
+  const std::string& warning() const { return warning_; }  // after Run: what the restored data lack
 
  private:
   absl::Status Lock();
@@ -57,6 +57,7 @@ class InPlace {
   absl::Status PlanCopy();
   absl::Status StartOver();
   absl::Status CheckRoom() const;
+  absl::Status Replay(const std::function<void(const RestoreProgress&)>& tell);
 
   const Options options_;
   const RestorePlan plan_;

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -109,12 +110,21 @@ bool CanBeRewound(const std::vector<Tablespace>& present) {
   });
 }
 
-CopyFolders::CopyFolders(const std::string& member, const std::string& system_id)
-    : prefix_(absl::StrCat(kOwnPrefix, member, "-", system_id, "-")) {}
+CopyFolders::CopyFolders(std::string data_dir, const std::string& member, const std::string& system_id)
+    : data_dir_(std::move(data_dir)), prefix_(absl::StrCat(kOwnPrefix, member, "-", system_id, "-")) {}
+
+std::string CopyFolders::CommonFolderHere(const std::string& at_leader) const {
+  std::string common = CommonFolder(at_leader);
+  uint32_t oid = 0;
+  const bool restored =
+      absl::EndsWith(DirName(common), ".tablespaces") && absl::SimpleAtoi(Last(common), &oid);
+  if (!restored || absl::StartsWith(common, data_dir_ + ".")) return common;
+  return absl::StrCat(data_dir_, ".restored.tablespaces/", oid);
+}
 
 absl::StatusOr<std::string> CopyFolders::Choose(const std::string& at_leader,
                                                 const std::vector<Tablespace>& present) const {
-  const std::string common = CommonFolder(at_leader);
+  const std::string common = CommonFolderHere(at_leader);
   const auto names = NamesIn(common);
   if (absl::IsNotFound(names.status())) {
     // The folder does not exist yet, or only the database's container can see it.
@@ -141,7 +151,7 @@ absl::StatusOr<std::string> CopyFolders::Choose(const std::string& at_leader,
 
 absl::Status CopyFolders::RemoveLeftovers(const std::string& at_leader,
                                           const std::vector<Tablespace>& present, MonoTime deadline) const {
-  const std::string common = CommonFolder(at_leader);
+  const std::string common = CommonFolderHere(at_leader);
   for (const std::string& name : NamesIn(common).value_or(std::vector<std::string>())) {
     const std::string folder = absl::StrCat(common, "/", name);
     if (absl::StartsWith(name, prefix_) && !IsLinked(present, folder))

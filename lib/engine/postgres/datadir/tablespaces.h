@@ -9,6 +9,9 @@
 //
 // Each data directory links (pg_tblspc) to its own files, so swapping data directories swaps the tablespaces
 // too.
+//
+// A restore into a new cluster puts its tablespaces beside the data directory. Each copy then has them beside its
+// own data directory, which may have another path.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_TABLESPACES_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_TABLESPACES_H_
 
@@ -47,7 +50,7 @@ bool CanBeRewound(const std::vector<Tablespace>& present);
 // Makes the folders of copies of one member.
 class CopyFolders {
  public:
-  CopyFolders(const std::string& member, const std::string& system_id);
+  CopyFolders(std::string data_dir, const std::string& member, const std::string& system_id);
 
   // The folder for a new copy of the tablespace that the primary has in `at_leader`. `present`: the
   // tablespaces of the existing data. FailedPrecondition says why no folder is usable.
@@ -60,6 +63,9 @@ class CopyFolders {
                                MonoTime deadline) const;
 
  private:
+  std::string CommonFolderHere(const std::string& at_leader) const;
+
+  std::string data_dir_;
   std::string prefix_;
 };
 
