@@ -8,8 +8,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <initializer_list>
-
 #include "agent/shim/environment.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
@@ -28,31 +26,6 @@ struct StartFailure {
 };
 
 constexpr size_t kMaxArgs = 2 * kMaxSets + 16;
-
-// redis-server <data>.conf [--name value]... The fixed arguments come last, so that they override the file
-// and --set: Redis starts in the foreground, in its data directory, as a replica without a primary. Only the
-// agent opens it for writes.
-void RedisArguments(const Options& o, const char** argv) {
-  static char conf[1100];
-  static char names[kMaxSets][160];
-  size_t n = 0;
-  argv[n++] = o.server;
-  Text(conf, sizeof conf).Add(o.paths.data_dir).Add(".conf");
-  argv[n++] = conf;
-  for (size_t i = 0; i < o.set_count; ++i) {
-    const char* eq = strchr(o.sets[i], '=');
-    const size_t len = static_cast<size_t>(eq - o.sets[i]);
-    if (len + 3 > sizeof names[i]) _exit(127);
-    memcpy(names[i], "--", 2);
-    memcpy(names[i] + 2, o.sets[i], len);
-    names[i][len + 2] = 0;
-    argv[n++] = names[i];
-    argv[n++] = eq + 1;
-  }
-  for (const char* fixed : {"--daemonize", "no", "--dir", o.paths.data_dir, "--replicaof", "127.0.0.1", "1"})
-    argv[n++] = fixed;
-  argv[n] = nullptr;
-}
 
 // postgres -D data [-c set]... and, when isolated, what makes it unreachable (last, so that it wins).
 void PostgresArguments(const Options& o, wire::StartKind kind, const char** argv) {
@@ -105,7 +78,7 @@ bool MountPrivateProc() {
     fail(wire::Code::kNoStandbySignal, errno);
   const char* argv[kMaxArgs] = {};
   if (o.engine == Engine::kRedis) {
-    RedisArguments(o, argv);
+    RedisArguments(o, nullptr, argv);
   } else if (o.engine == Engine::kPostgresql) {
     PostgresArguments(o, kind, argv);
   }
@@ -121,6 +94,35 @@ bool MountPrivateProc() {
 }
 
 }  // namespace
+
+// redis-server <data>.conf [--name value]... The fixed arguments come last, so that they override the file
+// and --set: Redis starts in the foreground, in its data directory, as a replica without a primary. Only the
+// agent opens it for writes.
+void RedisArguments(const Options& o, const char* trial_conf, const char** argv) {
+  static char conf[1100], dir[1100];
+  static char names[kMaxSets][160];
+  size_t n = 1;
+  Text(conf, sizeof conf).Add(o.paths.data_dir).Add(".conf");
+  Text(dir, sizeof dir).Add(o.paths.data_dir).Add(trial_conf != nullptr ? "/restored" : "");
+  argv[n++] = trial_conf != nullptr ? trial_conf : conf;
+  for (size_t i = 0; i < o.set_count; ++i) {
+    const char* eq = strchr(o.sets[i], '=');
+    const size_t len = static_cast<size_t>(eq - o.sets[i]);
+    if (len + 3 > sizeof names[i]) _exit(127);
+    memcpy(names[i], "--", 2);
+    memcpy(names[i] + 2, o.sets[i], len);
+    names[i][len + 2] = 0;
+    argv[n++] = names[i];
+    argv[n++] = eq + 1;
+  }
+  if (trial_conf != nullptr) {
+    argv[n++] = "--port";
+    argv[n++] = "0";
+  }
+  const char* const fixed[] = {"--daemonize", "no", "--dir", dir, "--replicaof", "127.0.0.1", "1"};
+  for (const char* word : fixed) argv[n++] = word;
+  argv[n] = nullptr;
+}
 
 void Shim::StartDatabase(int peer, uint32_t seq, const wire::Start& request) {
   using wire::Code;

@@ -199,6 +199,9 @@ class Shim {
   int64_t leave_at_ = 0;  // while terminating: until when the agent may still run pg_controldata
 };
 
+// Fills `argv` from its second entry on. With `trial_conf`: for a second server, which loads restored data.
+void RedisArguments(const Options& o, const char* trial_conf, const char** argv);
+
 // Identifies a file descriptor in epoll's 64 bits of user data.
 enum class Source : uint8_t { kTimer, kSignals, kListener, kPeer, kExec, kTool, kLog };
 inline uint64_t Tag(Source s, int index = 0, uint16_t gen = 0) {

@@ -68,6 +68,9 @@ size_t TakeInput(const char** argv, size_t argc) {
   }
   if (spec.tool == wire::Tool::kRecover) argc = TakeInput(argv, argc);
   argv[argc] = nullptr;
+  static_assert(2 * kMaxSets + 12 <= wire::kMaxToolArgs);
+  if (argc == 3 && strcmp(argv[2], "--mainstay-load") == 0 && spec.tool == wire::Tool::kRedisCheck)
+    RedisArguments(o, request.args[0], argv);
   const char* env[kMaxEnv + 4];
   size_t n = ToolEnvironment(o, spec.tool, env);
   char passfile[1100];

@@ -97,7 +97,9 @@ constexpr Option kPostgresC[] = {{"-D", "", Value::kPath}, {"-C", "", Value::kWo
 constexpr Option kRecover[] = {
     {"", "--single", Value::kNone}, {"-D", "", Value::kSibling}, {"", "--input", Value::kSibling}};
 // An unknown directive that is parsed last: the server exits there, or at an earlier line that it rejects.
-constexpr Option kRedisCheck[] = {{"", "--mainstay-check", Value::kNone}};
+// FILE --mainstay-load is the shim's own: a server without a port loads the files in <data>/restored.
+constexpr Option kRedisCheck[] = {{"", "--mainstay-check", Value::kNone},
+                                  {"", "--mainstay-load", Value::kNone}};
 constexpr Option kVerifybackup[] = {
     {"-e", "--exit-on-error", Value::kNone}, {"-i", "--ignore", Value::kWord},
     {"-m", "--manifest-path", Value::kPath}, {"-n", "--no-parse-wal", Value::kNone},
@@ -135,7 +137,7 @@ constexpr ToolSpec kTools[] = {
     {Tool::kRecover, "postgres", MAINSTAY_OPTIONS(kRecover), Value::kWord, 1, false, "--single"},
     {Tool::kVerifybackup, "pg_verifybackup", MAINSTAY_OPTIONS(kVerifybackup), Value::kPath, 1, false, ""},
     {Tool::kRedisCheck, "redis-server", MAINSTAY_OPTIONS(kRedisCheck), Value::kSibling, 1, false,
-     "--mainstay-check"},
+     "--mainstay-"},
     {Tool::kDump, "pg_dump", MAINSTAY_OPTIONS(kDump), Value::kNone, 0, false, "-f", true},
     {Tool::kDumpall, "pg_dumpall", MAINSTAY_OPTIONS(kDumpall), Value::kNone, 0, false, "-g", true},
     {Tool::kInitScripts, "sh", MAINSTAY_OPTIONS(kInitScripts), Value::kNone, 0, false, ""},
@@ -373,7 +375,7 @@ int CheckArguments(const ToolSpec& spec, const PathRules& rules, const char* con
     const size_t n = eq != nullptr ? static_cast<size_t>(eq - arg) : strlen(arg);
     const Option* option = FindOption(spec, arg, n);
     if (option == nullptr) return static_cast<int>(i);
-    if (strlen(spec.required) == n && memcmp(spec.required, arg, n) == 0) required = true;
+    if (strncmp(spec.required, arg, strlen(spec.required)) == 0) required = true;
     if (option->value == Value::kNone) {
       if (eq != nullptr) return static_cast<int>(i);
       continue;

@@ -53,7 +53,7 @@ struct ToolSpec {
   Value positional;  // type of arguments without option; kNone: there are none
   uint8_t max_positional;
   bool needs_stopped;      // needs the data directory exclusively: no database may run or start meanwhile
-  const char* required;    // an option that must be given ("" none)
+  const char* required;    // an option that begins so must be given ("" none)
   bool gives_way = false;  // cancelled as soon as another tool is requested
 };
 

@@ -107,6 +107,13 @@ TEST(ToolsTest, RedisReadsAFileAndEnds) {
   EXPECT_EQ(Check(Tool::kRedisCheck, {"/etc/redis/redis.conf", "--mainstay-check"}), 0);
 }
 
+TEST(ToolsTest, RedisLoadsRestoredDataWithNoOptionOfTheCaller) {
+  EXPECT_TRUE(Ok(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-load"}));
+  EXPECT_EQ(Check(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-load", "--dir", "/vol/pg/data"}),
+            2);
+  EXPECT_EQ(Check(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-"}), 1);
+}
+
 TEST(ToolsTest, DumpsGoIntoTheirPipe) {
   const char* const conninfo =
       "host='/run/pg' port=5432 user='postgres' dbname='a b' application_name='mainstay dump'";
