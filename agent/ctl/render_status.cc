@@ -181,7 +181,8 @@ std::string SourceText(const Cluster& cluster) {
 std::string LossText(const v1::Loss& l, absl::string_view log) {
   const std::string from = Printable(l.from()), leader = Printable(l.leader());
   if (from.empty())
-    return absl::StrCat("all members had lost their data, so ", leader, " began an empty cluster (found ",
+    return absl::StrCat("all members had lost their data, so ", leader,
+                        " began a new cluster, from a backup only if restore.cluster was set (found ",
                         When(l.time()), ")");
   std::string out = l.has_bytes() ? absl::StrCat(from, " had ", l.at_least() ? "at least " : "",
                                                  Bytes(l.bytes()), " of ", log, " that ")

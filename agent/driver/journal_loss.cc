@@ -11,7 +11,8 @@ namespace {
 
 std::string Sentence(const rpc::LossView& l, bool withheld) {
   if (l.found == "takeover" && l.from.empty())
-    return "All members have lost their data, so the cluster begins empty.";
+    return "All members have lost their data, so a new cluster begins: empty, or from the backup that "
+           "restore.cluster names.";
   std::string out = l.found == "takeover"
                         ? absl::StrCat(l.leader, " became primary after ", l.from, ", without a handover. ")
                         : absl::StrCat("This member discarded writes that ", l.leader, " does not have. ");
