@@ -66,6 +66,7 @@ absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
   board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(ready.status());
   position_.OnLoaded(*ready);
+  if (with_users && data_.loaded == SavedFile::kAof) MAINSTAY_RETURN_IF_ERROR(settings_.EndReplay(deadline));
   settings_.KeepAof(*ready, deadline);
   return absl::OkStatus();
 }
@@ -82,7 +83,9 @@ absl::Status RedisEngine::PrepareFiles(bool with_users) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf,
                             BuildConf({&options_, &settings, aof ? "yes" : "no", aof_name, &unknown}));
   MAINSTAY_RETURN_IF_ERROR(users_.PrepareFile(with_users, aof, settings_.program_version()));
-  return AtomicWriteFile(ConfPath(options_), conf, {.mode = 0600});
+  // Only at the first try: this may be another server than the last one, which does not know those lines.
+  const std::string replay = with_users && file == SavedFile::kAof ? settings_.ConfForReplay() : "";
+  return AtomicWriteFile(ConfPath(options_), conf + replay, {.mode = 0600});
 }
 
 absl::Status RedisEngine::EnsureStarted(MonoTime deadline) {

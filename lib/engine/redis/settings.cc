@@ -24,6 +24,7 @@ using std::chrono::seconds;
 namespace {
 
 constexpr int kRounds = 300;  // the parser reports one bad line per run
+constexpr char kNoVectorThreads[] = "vset-force-single-threaded-execution";
 
 // No fsync: the file is read once, right away.
 absl::Status WriteTrial(const std::string& path, const std::string& text) {
@@ -93,6 +94,18 @@ absl::Status ServerSettings::Validate(MonoTime deadline) {
 void ServerSettings::OnLaunched() {
   in_force_ = guard_.Active().parameters;
   board_.SetPendingRestart({});
+}
+
+// Redis 8 writes VADD with the option CAS into its file, and crashes when it replays that in a thread.
+std::string ServerSettings::ConfForReplay() const {
+  return drift_.Knows(kNoVectorThreads) ? ConfLine(kNoVectorThreads, "yes") : "";
+}
+
+absl::Status ServerSettings::EndReplay(MonoTime deadline) {
+  if (ConfForReplay().empty()) return absl::OkStatus();
+  const Parameters configured = guard_.Active().parameters;
+  const auto wanted = configured.find(kNoVectorThreads);
+  return SetParameter(kNoVectorThreads, wanted == configured.end() ? "no" : wanted->second, deadline);
 }
 
 absl::Status ServerSettings::SetParameter(const std::string& name, const std::string& value,

@@ -41,6 +41,9 @@ class ServerSettings {
   const ServerVersion& program_version() const { return program_version_; }
   void OnStart() { maxmemory_chosen_.reset(); }
   void OnLaunched();  // the new process has read redis.conf
+  // Lines of redis.conf that only the load of an append-only file needs, and the end of their effect.
+  std::string ConfForReplay() const;
+  absl::Status EndReplay(MonoTime deadline);
 
   absl::Status Apply(MonoTime deadline);
   absl::Status KeepMinReplicas(MonoTime deadline);

@@ -28,6 +28,7 @@ class ConfigDrift {
   void OnSet(const std::string& name) { set_.insert(name); }
   // `values`: all parameters of the process `run_id`. Fails if the expected values cannot be saved.
   absl::Status Observe(const std::string& run_id, NamedValues values);
+  bool Knows(const std::string& name) const { return expected_.contains(name); }  // the last process had it
   const NamedValues& changed() const { return changed_; }  // with the values that they have now
   std::string Warning() const;                             // "": nothing was changed
 
