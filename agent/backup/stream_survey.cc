@@ -108,6 +108,12 @@ void JudgeHistory(const History& history, const Window* present, const std::vect
     out->newest = ToBackupInfo(newest);
     out->since_ms = present->from_ms();
     out->outgrown = present->run.to > newest.offset + std::max(newest.stream.bytes, kLeastOutgrown);
+    // The archive names the primary's modules as of its promotion. If it has loaded one since, no new snapshot
+    // would match.
+    backup::redis::ServerKind writer = newest.server;
+    if (newest.archive == history.origin().id) writer.modules.clear();
+    if (const absl::Status loads = CheckCanLoad(history.origin().server, {writer}); !loads.ok())
+      out->need = {.cause = backup::BackupNeed::Cause::kUnusable, .why = std::string(loads.message())};
     if (newest.keys != keys)
       out->need = {.cause = backup::BackupNeed::Cause::kOtherKeys, .why = "backup.recipients changed"};
   }

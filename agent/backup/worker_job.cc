@@ -26,6 +26,7 @@ v1::WorkerRequest NewRequest(const Config& config) {
   if (config.engine->has_stream) {
     member.mutable_redis()->set_host(config.redis.socket);
     member.mutable_redis()->set_password_file(config.redis.replication_password_file);
+    member.set_memory_limit(config.redis.memory_limit_bytes);
   }
   member.set_shim_socket(config.shim_socket);
   return out;

@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "lib/backup/redis/loading.h"
 #include "lib/backup/redis/stream_scanner.h"
 #include "lib/engine/redis/data/saved_files.h"
 
@@ -13,6 +14,7 @@ inline void FuzzRedisBackup(absl::string_view text) {
   if (const auto piece = ParsePieceName(text); piece && PieceName(*piece) != text) std::abort();
   engine::redis::ParseRestoredNote(text).IgnoreError();
   engine::redis::RdbField(text, "repl-stream-db");
+  ExitReason(text);
   // No fuzzer guesses the checksum.
   const absl::StatusOr<Json> json = ParseJson(text, kMaxInfo);
   for (const std::string& object :

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <ostream>
+#include <utility>
 
 #include "agent/backup/stream_survey.h"
 #include "agent/backup/verbs/redis_restore.h"
@@ -17,13 +18,31 @@
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/redis/conf/conf.h"
+#include "lib/engine/redis/conf/drift.h"
 #include "lib/engine/redis/data/data_state.h"
+#include "lib/engine/redis/info/names.h"
 #include "lib/rpc/api/status_view.h"
 
 namespace mainstay::ctl {
 
 RedisMember RedisMemberOf(const agent::Config& config) {
-  return {config.redis.data_dir, config.redis.socket, config.redis.replication_password_file};
+  return {config.redis.data_dir, config.redis.socket, config.redis.replication_password_file,
+          config.shim_socket, static_cast<int64_t>(config.redis.memory_limit_bytes)};
+}
+
+absl::StatusOr<RedisServerState> FetchServerState(engine::redis::Connection* server, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(engine::redis::Info info, backup::redis::FetchInfo(server, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Reply reply, server->Call({"CONFIG", "GET", "*"}, deadline));
+  return RedisServerState{std::move(info), engine::redis::ReadConfigReply(reply)};
+}
+
+absl::StatusOr<RedisServerState> FetchServerState(const RedisMember& member, Duration timeout) {
+  const MonoTime deadline = BootClock().Now() + timeout;
+  engine::redis::Connection server(nullptr);
+  MAINSTAY_RETURN_IF_ERROR(backup::redis::LogIn(
+      {member.socket, 0, engine::redis::AgentPasswordPath({.data_dir = member.data_dir})},
+      engine::redis::kAgentUser, deadline, &server));
+  return FetchServerState(&server, deadline);
 }
 
 absl::StatusOr<std::string> SystemIdOf(const RedisMember& member) {
@@ -42,6 +61,9 @@ absl::Status BackUpRedis(const Archive& archive, const RedisMember& member,
   options.cluster = archive.cluster;
   options.sources.push_back({member.socket, 0, member.password_file});
   MAINSTAY_ASSIGN_OR_RETURN(options.system_id, SystemIdOf(member));
+  MAINSTAY_ASSIGN_OR_RETURN(const RedisServerState own, FetchServerState(member));
+  options.server = KindOf(own.info);
+  options.settings = own.settings;
   MAINSTAY_ASSIGN_OR_RETURN(options.recipients, backup::ParseRecipients(recipients));
   options.keys = backup::KeyFingerprints(options.recipients);
   Progress progress(program, "backup");

@@ -2,6 +2,8 @@
 #ifndef MAINSTAY_AGENT_BACKUP_VERBS_REDIS_BACKUP_H_
 #define MAINSTAY_AGENT_BACKUP_VERBS_REDIS_BACKUP_H_
 
+#include <chrono>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -13,10 +15,19 @@ namespace mainstay::ctl {
 
 // A member, as far as backups and restores need it.
 struct RedisMember {
-  std::string data_dir, socket, password_file;
+  std::string data_dir, socket, password_file, shim_socket;
+  int64_t memory_limit = 0;  // of the server's container; 0: none
 };
 RedisMember RedisMemberOf(const agent::Config& config);
 absl::StatusOr<std::string> SystemIdOf(const RedisMember& member);
+
+struct RedisServerState {
+  engine::redis::Info info;
+  backup::redis::Settings settings;  // all of them
+};
+absl::StatusOr<RedisServerState> FetchServerState(engine::redis::Connection* server, MonoTime deadline);
+absl::StatusOr<RedisServerState> FetchServerState(const RedisMember& member,
+                                                  Duration timeout = std::chrono::seconds(10));
 
 // Reads from `options.sources`, or else from the member's server; the other options but `archive` are set here.
 absl::Status BackUpRedis(const Archive& archive, const RedisMember& member,

@@ -10,8 +10,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "agent/backup/verbs/redis_restore.h"
+#include "agent/backup/verbs/redis_trial.h"
 #include "lib/backup/patient_store.h"
 #include "lib/backup/postgres/former_files.h"
+#include "lib/backup/redis/loading.h"
 #include "lib/base/file.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
@@ -103,10 +105,10 @@ absl::StatusOr<engine::redis::Info> RedisDrill::StartServer(const std::string& s
     if (info.ok() || BootClock().Now() >= deadline) return info;
     MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
     if (state.running()) continue;
-    const std::string log =
-        ReadFile(options_.server_log, backup::kMaxInfo).value_or("see its log, and check its memory");
-    return absl::DataLossError("the server exited during its start: " +
-                               log.substr(log.size() - std::min<size_t>(log.size(), 400)));
+    const absl::StatusOr<std::string> log = ReadFile(options_.server_log, backup::kMaxInfo);
+    return absl::DataLossError(
+        "the server exited during its start: " +
+        (log.ok() ? backup::redis::ExitReason(*log) : "see its log, and check its memory"));
   }
 }
 
@@ -134,26 +136,30 @@ absl::Status RedisDrill::Run(const std::map<std::string, std::string>& parameter
   MAINSTAY_ASSIGN_OR_RETURN(const backup::redis::RestorePlan plan, Plan(result));
   result->backup = plan.snapshot.id;
   result->target_ms = plan.target_ms;
-  std::string settings;
-  for (const auto& [name, value] : parameters) settings += engine::redis::ConfLine(name, value);
+  const std::string settings = ConfLines(parameters);
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(options_.data_dir, 0700));
-  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Info empty, StartServer(settings + "appendonly no\n"));
-  MAINSTAY_RETURN_IF_ERROR(CheckCanLoad(KindOf(empty), plan.writers));
+  MAINSTAY_RETURN_IF_ERROR(StartServer(settings + "appendonly no\n").status());
+  MAINSTAY_ASSIGN_OR_RETURN(const RedisServerState empty,
+                            FetchServerState(&server_, BootClock().Now() + kDrillStep));
+  MAINSTAY_RETURN_IF_ERROR(CheckCanLoad(KindOf(empty.info), plan.writers));
   MAINSTAY_RETURN_IF_ERROR(StopServer());
 
   const MonoTime began = BootClock().Now();
   MAINSTAY_ASSIGN_OR_RETURN(const backup::redis::StreamCut cut,
                             RestoreWithProgress(archive_, plan, progress_).WriteTo(options_.data_dir, false));
   progress_->SetActivity("the server loads the data");
-  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Info info,
-                            StartServer(absl::StrCat("databases ", std::max<int64_t>(cut.databases, 16), "\n",
-                                                     settings, "appendonly yes\n")));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const engine::redis::Info info,
+      StartServer(absl::StrCat(ConfLines(SettingsToLoad(plan.snapshot, cut, &empty.settings)), settings,
+                               "appendonly yes\n")));
   result->restored_ms = (BootClock().Now() - began) / std::chrono::milliseconds(1);
   result->bytes = plan.snapshot.stream.bytes + cut.bytes;
   result->keys = info.keys.value_or(0);
-  if (cut.mark && cut.mark->counts.keys != result->keys)
-    return absl::DataLossError(absl::StrCat("the restored data have ", result->keys,
-                                            " keys, and the primary had ", cut.mark->counts.keys));
+  MAINSTAY_RETURN_IF_ERROR(CheckKeyCount(info, cut.keys));
+  // Modules other than the servers' own may replicate a command that has failed on the primary too.
+  const auto built_in = [](const std::string& module) { return module == "vectorset" || module == "lua"; };
+  if (std::all_of(info.modules.begin(), info.modules.end(), built_in))
+    MAINSTAY_RETURN_IF_ERROR(backup::redis::CheckReplay(info));
   for (const backup::DrillCheck& check : options_.checks) {
     if (const absl::Status held = Check(check); !held.ok())
       return absl::Status(held.code(), absl::StrCat(held.message(), " (in the data of ",

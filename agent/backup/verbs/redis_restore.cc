@@ -1,21 +1,22 @@
 #include "agent/backup/verbs/redis_restore.h"
 
 #include <algorithm>
-#include <chrono>
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "agent/backup/verbs/redis_trial.h"
 #include "agent/backup/verbs/restore_in_place.h"
 #include "agent/ctl/confirm.h"
 #include "agent/ctl/table.h"
 #include "lib/backup/postgres/former_files.h"
+#include "lib/backup/redis/loading.h"
 #include "lib/base/file.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/redis/conf/conf.h"
-#include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/info/memory_budget.h"
 #include "lib/rpc/api/status_view.h"
 
 namespace mainstay::ctl {
@@ -37,6 +38,14 @@ absl::StatusOr<FileLock> ClearPrepared(const std::string& data_dir) {
       backup::DeleteTree(absl::StrCat(PreparedDir(data_dir), "/", engine::redis::kRestoredNote)));
   MAINSTAY_RETURN_IF_ERROR(backup::DeleteTree(PreparedDir(data_dir)));
   return lock;
+}
+
+absl::Status CheckFreeSpace(const std::string& dir, uint64_t needed) {
+  std::error_code error;
+  const uint64_t free = std::filesystem::space(dir, error).available;
+  if (error || free >= needed) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the restore needs ", Bytes(needed), " in ", dir,
+                                                    ", and ", Bytes(free), " are free; enlarge the volume"));
 }
 
 std::string Span(int64_t ms) { return FormatSeconds(static_cast<double>(std::max<int64_t>(ms, 0)) / 1000); }
@@ -70,13 +79,15 @@ absl::Status RedisRestore::PlanInPlace(const RedisMember& member, backup::redis:
   if (!archive_.config) {  // a worker, which reads the member's own storage
     MAINSTAY_ASSIGN_OR_RETURN(target.system_id, SystemIdOf(member));
   }
+  in_place_ = true;
+  return PlanBootstrap(member, target);
+}
+
+absl::Status RedisRestore::PlanBootstrap(const RedisMember& member, const backup::redis::Target& target) {
+  member_ = member;
   MAINSTAY_RETURN_IF_ERROR(Plan(target));
-  const MonoTime deadline = BootClock().Now() + std::chrono::seconds(10);
-  engine::redis::Connection server(nullptr);
-  MAINSTAY_RETURN_IF_ERROR(backup::redis::LogIn({member.socket, 0, member.password_file},
-                                                engine::redis::kPeerUser, deadline, &server));
-  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Info info, backup::redis::FetchInfo(&server, deadline));
-  return CheckCanLoad(KindOf(info), plan_.writers);
+  MAINSTAY_ASSIGN_OR_RETURN(server_, FetchServerState(member));
+  return CheckCanLoad(KindOf(server_.info), plan_.writers);
 }
 
 void RedisRestore::PrintContents(const backup::redis::StreamCut& cut) const {
@@ -124,15 +135,13 @@ absl::Status RedisRestore::Describe(const std::string& to, bool dry_run) const {
 
 absl::StatusOr<backup::redis::StreamCut> RedisRestore::Write(const std::string& dir, uint64_t reserve) const {
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
-  std::error_code error;
-  const uint64_t needed = plan_.snapshot.stream.bytes + plan_.stream_bytes() + reserve;
-  if (const uint64_t free = std::filesystem::space(dir, error).available; !error && free < needed)
-    return absl::FailedPreconditionError(absl::StrCat("the restore needs ", Bytes(needed), " in ", dir,
-                                                      ", and ", Bytes(free),
-                                                      " are free; enlarge the volume"));
+  MAINSTAY_RETURN_IF_ERROR(CheckFreeSpace(dir, plan_.snapshot.stream.bytes + plan_.stream_bytes() + reserve));
+  const auto compression = server_.settings.find("rdbcompression");
   Progress progress(program_, "restore");
-  MAINSTAY_ASSIGN_OR_RETURN(const backup::redis::StreamCut cut,
-                            RestoreWithProgress(archive_, plan_, &progress).WriteTo(dir, shift_));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const backup::redis::StreamCut cut,
+      RestoreWithProgress(archive_, plan_, &progress)
+          .WriteTo(dir, shift_, compression == server_.settings.end() || compression->second == "yes"));
   progress.Clear();
   PrintContents(cut);
   return cut;
@@ -149,12 +158,13 @@ absl::Status RedisRestore::To(const std::string& dir) const {
   }
   if (error) return ErrnoStatus(error.value(), "listing", dir);
   MAINSTAY_ASSIGN_OR_RETURN(const backup::redis::StreamCut cut, Write(dir, 0));
-  constexpr int64_t kUsualDatabases = 16;
-  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(
-      dir + "/redis.conf",
-      absl::StrCat(engine::redis::ConfLine("dir", dir), "appendonly yes\nbind 127.0.0.1\ndatabases ",
-                   std::max(cut.databases, kUsualDatabases), "\n")));
-  const backup::redis::ServerKind& writer = plan_.writers.back();
+  MAINSTAY_RETURN_IF_ERROR(
+      AtomicWriteFile(dir + "/redis.conf",
+                      absl::StrCat(engine::redis::ConfLine("dir", dir), "appendonly yes\nbind 127.0.0.1\n",
+                                   ConfLines(SettingsToLoad(plan_.snapshot, cut)))));
+  // The snapshot may be of a newer replica.
+  const backup::redis::ServerKind& writer =
+      CheckCanLoad(plan_.writers.front(), plan_.writers).ok() ? plan_.writers.front() : plan_.writers.back();
   *program_.out << "The data are there. Start " << Printable(writer.version.ToString()) << " or later with "
                 << dir << "/redis.conf"
                 << (writer.modules.empty()
@@ -164,13 +174,80 @@ absl::Status RedisRestore::To(const std::string& dir) const {
   return absl::OkStatus();
 }
 
-absl::Status RedisRestore::Prepare(const std::string& data_dir, const std::string& request_id) const {
-  MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock, ClearPrepared(data_dir));
+// The default maxmemory evicts no data that are too large for it (memory_budget.h).
+absl::Status RedisRestore::CheckMemory(engine::redis::MemoryFacts loaded) const {
+  const engine::redis::MemoryFacts own = server_.info.memory.value_or(engine::redis::MemoryFacts{});
+  const int64_t by_default = engine::redis::DeriveBudget(member_.memory_limit, {}).maxmemory;
+  if (own.max == 0 || own.max == by_default) {
+    if (by_default != 0 && !engine::redis::RestoredFit(loaded.used, by_default))
+      *program_.out << "WARNING: the restored data take " << engine::redis::Megabytes(loaded.used)
+                    << ", too much for the default maxmemory of " << engine::redis::Megabytes(by_default)
+                    << ", which will not be in force. Raise the memory limit.\n";
+    return absl::OkStatus();
+  }
+  loaded.max = own.max;
+  loaded.policy = own.policy;
+  // For a new cluster the engine refuses them, and its next try needs no download.
+  return in_place_ ? engine::redis::CheckFits(loaded) : absl::OkStatus();
+}
+
+void RedisRestore::PrintUnchecked(absl::string_view why) const {
+  *program_.out << "The restored data cannot be loaded beforehand: " << Printable(std::string(why))
+                << ". The member's own server loads and checks them"
+                << (in_place_ ? " while it is closed, and returns to the present data if that fails" : "")
+                << ".\n";
+  for (const auto& [name, value] : plan_.snapshot.settings) {
+    const auto own = server_.settings.find(name);
+    if (name != "databases" && own != server_.settings.end() && own->second != value)
+      *program_.out << "WARNING: the stream was written with " << name << " " << value
+                    << ", and is replayed with " << Printable(own->second) << ".\n";
+  }
+}
+
+absl::Status RedisRestore::LoadAndCheck(const backup::redis::StreamCut& cut) const {
+  Progress progress(program_, "restore");
+  progress.SetActivity("a second server loads the restored data");
+  // The stream may only have added data, but not beyond maxmemory.
+  const int64_t most = server_.info.memory.value_or(engine::redis::MemoryFacts{}).max;
+  const int64_t at_first = std::max(cut.snapshot_memory, static_cast<int64_t>(plan_.snapshot.stream.bytes));
+  const int64_t grown = at_first + static_cast<int64_t>(cut.bytes);
+  RedisTrial trial(member_, server_, [this] { return archive_.store->interrupted(); });
+  const absl::StatusOr<engine::redis::Info> loaded =
+      trial.Load(SettingsToLoad(plan_.snapshot, cut, &server_.settings),
+                 most == 0 ? grown : std::max(at_first, std::min(grown, most)));
+  progress.Clear();
+  if (absl::IsResourceExhausted(loaded.status()) || absl::IsUnimplemented(loaded.status())) {
+    PrintUnchecked(loaded.status().message());
+    return absl::OkStatus();
+  }
+  MAINSTAY_RETURN_IF_ERROR(loaded.status());
+  MAINSTAY_RETURN_IF_ERROR(CheckKeyCount(*loaded, cut.keys));
+  const engine::redis::MemoryFacts memory = loaded->memory.value_or(engine::redis::MemoryFacts{});
+  MAINSTAY_RETURN_IF_ERROR(CheckMemory(memory));
+  // They may have failed on the replicas too, and a refusal would leave no way to the rest of the data.
+  if (const absl::Status replayed = backup::redis::CheckReplay(*loaded); !replayed.ok())
+    *program_.out << "WARNING: " << replayed.message() << ".\n";
+  *program_.out << "A second server has loaded the restored data: " << loaded->keys.value_or(0) << " keys in "
+                << engine::redis::Megabytes(memory.used) << ".\n";
+  // The running server must still be able to save. Without room for both, it replays the stream itself.
+  const uint64_t saved =
+      std::min(static_cast<uint64_t>(memory.used), plan_.snapshot.stream.bytes + cut.bytes);
+  if (!CheckFreeSpace(member_.data_dir, saved + plan_.snapshot.stream.bytes).ok()) return absl::OkStatus();
+  progress.SetActivity("saving the restored data");
+  return trial.SaveAndStop();
+}
+
+absl::Status RedisRestore::Prepare(const std::string& request_id) const {
+  const std::string dir = PreparedDir(member_.data_dir);
+  MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock, ClearPrepared(member_.data_dir));
   // The server must still be able to save.
-  MAINSTAY_ASSIGN_OR_RETURN(const backup::redis::StreamCut cut,
-                            Write(PreparedDir(data_dir), plan_.snapshot.stream.bytes));
+  MAINSTAY_ASSIGN_OR_RETURN(const backup::redis::StreamCut cut, Write(dir, plan_.snapshot.stream.bytes));
+  if (const absl::Status checked = LoadAndCheck(cut); !checked.ok()) {
+    backup::DeleteTree(dir).IgnoreError();  // `status` names what is left
+    return checked;
+  }
   return engine::redis::WriteRestoredNote(
-      PreparedDir(data_dir), {request_id, plan_.snapshot.system_id, plan_.writers, cut.databases});
+      dir, {request_id, plan_.snapshot.system_id, plan_.writers, cut.databases, "", cut.keys});
 }
 
 absl::Status RemovePreparedRedis(const std::string& data_dir) { return ClearPrepared(data_dir).status(); }
@@ -192,8 +269,8 @@ absl::StatusOr<int> RunRedisRestore(const Archive& archive, const BackupFlags& f
   {
     const OnInterrupt unchanged("\nmainstay restore: interrupted, nothing was changed\n",
                                 [&] { archive.store->Interrupt(); });
-    const absl::Status written = flags.in_place ? restore.Prepare(archive.config->redis.data_dir, request_id)
-                                                : restore.To(AbsolutePath(flags.to));
+    const absl::Status written =
+        flags.in_place ? restore.Prepare(request_id) : restore.To(AbsolutePath(flags.to));
     if (archive.store->interrupted()) return kExitInterrupted;
     MAINSTAY_RETURN_IF_ERROR(written);
   }

@@ -24,25 +24,32 @@ class RedisRestore {
   RedisRestore(const Archive& archive, bool shift, const Program& program)
       : archive_(archive), shift_(shift), program_(program) {}
 
-  // First one of these. In place, the member's server must be able to load the data.
+  // First one of these. With a member, its server must be able to load the data.
   absl::Status Plan(const backup::redis::Target& target);
   absl::Status PlanInPlace(const RedisMember& member, backup::redis::Target target);
+  absl::Status PlanBootstrap(const RedisMember& member, const backup::redis::Target& target);
   int64_t time_ms() const { return plan_.time_ms(); }
 
   // `to`: a directory; "": in place. A dry run reads the stream, which says how many keys had a lifetime.
   absl::Status Describe(const std::string& to, bool dry_run) const;
   absl::Status To(const std::string& dir) const;
-  // Puts the data where the engine looks for them (lib/engine/redis/data/restored.h).
-  absl::Status Prepare(const std::string& data_dir, const std::string& request_id) const;
+  // Puts the data where the member's engine looks for them (lib/engine/redis/data/restored.h), and checks them.
+  absl::Status Prepare(const std::string& request_id) const;
 
  private:
   absl::StatusOr<backup::redis::StreamCut> Write(const std::string& dir, uint64_t reserve) const;
+  absl::Status LoadAndCheck(const backup::redis::StreamCut& cut) const;
+  absl::Status CheckMemory(engine::redis::MemoryFacts loaded) const;
+  void PrintUnchecked(absl::string_view why) const;
   void PrintContents(const backup::redis::StreamCut& cut) const;
 
   const Archive& archive_;
   const bool shift_;
   const Program& program_;
   backup::redis::RestorePlan plan_;
+  RedisMember member_;
+  RedisServerState server_;  // of that member
+  bool in_place_ = false;
 };
 
 absl::Status RemovePreparedRedis(const std::string& data_dir);

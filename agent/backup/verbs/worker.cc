@@ -108,15 +108,17 @@ absl::Status DoRedisRestore(const WorkerRequest& request, const RedisMember& mem
     return absl::InvalidArgumentError("a restore in place needs a time");
   const backup::redis::Target target{.time_ms = asked.time_ms(), .backup = asked.backup()};
   RedisRestore restore(archive, asked.shift_expiry(), program);
-  MAINSTAY_RETURN_IF_ERROR(bootstrap ? restore.Plan(target) : restore.PlanInPlace(member, target));
+  MAINSTAY_RETURN_IF_ERROR(bootstrap ? restore.PlanBootstrap(member, target)
+                                     : restore.PlanInPlace(member, target));
   MAINSTAY_RETURN_IF_ERROR(restore.Describe("", request.has_preview()));
-  return request.has_preview() ? absl::OkStatus()
-                               : restore.Prepare(member.data_dir, request.restore().request_id());
+  return request.has_preview() ? absl::OkStatus() : restore.Prepare(request.restore().request_id());
 }
 
 absl::Status DoRedisJob(const WorkerRequest& request, const Archive& archive, const Program& program) {
   const WorkerRequest::Login& own = request.member().redis();
-  const RedisMember member{request.member().data_dir(), own.host(), own.password_file()};
+  const RedisMember member{request.member().data_dir(), own.host(), own.password_file(),
+                           request.member().shim_socket(),
+                           static_cast<int64_t>(request.member().memory_limit())};
   if (request.has_list()) return DoList(archive, program);
   if (request.has_expire()) return DoExpire(request, archive);
   if (!request.has_backup()) return DoRedisRestore(request, member, archive, program);

@@ -94,7 +94,9 @@ absl::StatusOr<StoredArchive> ReadStoredArchive(store::ObjectStore* store, const
     out.snapshots.push_back(std::move(snapshot));
   }
   // Only a recorder describes an archive, and a cluster that follows a source makes snapshots without one.
-  if (!listed.described && listed.runs.empty()) out.problem.clear();
+  const bool was_described =
+      std::any_of(out.snapshots.begin(), out.snapshots.end(), [](const Snapshot& s) { return s.described; });
+  if (!listed.described && !was_described && listed.runs.empty()) out.problem.clear();
   return out;
 }
 

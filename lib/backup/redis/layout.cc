@@ -1,5 +1,9 @@
 #include "lib/backup/redis/layout.h"
 
+#include <algorithm>
+#include <iterator>
+
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -17,6 +21,46 @@ namespace {
 
 constexpr int kFormat = 1;
 constexpr uint64_t kMaxOffset = uint64_t{1} << 62;
+
+// The beginnings of their names. Modules replicate commands without the defaults that these settings add.
+constexpr const char* kDataSettings[] = {"databases",
+                                         "proto-max-bulk-len",
+                                         "hash-max-",
+                                         "list-max-",
+                                         "list-compress-",
+                                         "set-max-",
+                                         "zset-max-",
+                                         "stream-",
+                                         "hll-",
+                                         "array-",
+                                         "bf-",
+                                         "cf-",
+                                         "ts-chunk-",
+                                         "ts-compaction-",
+                                         "ts-duplicate-",
+                                         "ts-encoding",
+                                         "ts-ignore-",
+                                         "ts-retention-",
+                                         "bf.",
+                                         "json."};
+
+bool IsPlain(absl::string_view text) {
+  return !text.empty() && text.size() <= 1024 && std::all_of(text.begin(), text.end(), [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || absl::StrContains("-_.:;+", c);
+  });
+}
+
+// They go into a redis.conf, so what the storage holds is filtered again.
+absl::Status ReadSettings(const JsonView& view, Snapshot* out) {
+  MAINSTAY_ASSIGN_OR_RETURN(out->described, view.BoolOr("described", false));
+  if (!view.Has("settings")) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const JsonView settings, view.Object("settings"));
+  for (const auto& item : settings.json().items()) {
+    MAINSTAY_ASSIGN_OR_RETURN(out->settings[item.key()], settings.String(item.key(), 1024));
+  }
+  out->settings = DataSettings(std::move(out->settings));
+  return absl::OkStatus();
+}
 
 absl::Status ReadContents(const JsonView& view, Snapshot* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->selected, view.Int("selected", 0, INT32_MAX));
@@ -99,6 +143,15 @@ std::optional<Piece> ParsePieceName(absl::string_view name) {
   return out;
 }
 
+Settings DataSettings(Settings all) {
+  std::erase_if(all, [](const auto& one) {
+    return !IsPlain(one.first) || !IsPlain(one.second) ||
+           std::none_of(std::begin(kDataSettings), std::end(kDataSettings),
+                        [&](const char* name) { return absl::StartsWith(one.first, name); });
+  });
+  return all;
+}
+
 std::string ToJson(const Snapshot& snapshot) {
   const Snapshot& s = snapshot;
   return WithChecksum({{"format", kFormat},
@@ -115,6 +168,8 @@ std::string ToJson(const Snapshot& snapshot) {
                        {"expiring", s.counts.expiring},
                        {"from_replica", s.from_replica},
                        {"server", ToJson(s.server)},
+                       {"settings", s.settings},
+                       {"described", s.described},
                        {"keys", s.keys},
                        {"parts", s.stream.parts},
                        {"bytes", s.stream.bytes},
@@ -135,6 +190,7 @@ absl::StatusOr<Snapshot> ParseSnapshot(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.ended_ms, ReadTime(view, "ended"));
   MAINSTAY_ASSIGN_OR_RETURN(out.from_replica, view.Bool("from_replica"));
   MAINSTAY_RETURN_IF_ERROR(ReadContents(view, &out));
+  MAINSTAY_RETURN_IF_ERROR(ReadSettings(view, &out));
   return out;
 }
 

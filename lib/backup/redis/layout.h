@@ -9,6 +9,7 @@
 #define MAINSTAY_LIB_BACKUP_REDIS_LAYOUT_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -59,6 +60,10 @@ struct KeyCounts {
   int64_t mean_ttl_ms = 0;  // the server's estimate; 0: it has none
 };
 
+using Settings = std::map<std::string, std::string>;  // parameters of a server
+// Those that decide what a command writes, or how much memory the data take. None is a secret or names a file.
+Settings DataSettings(Settings all);
+
 struct Snapshot {  // done.json
   std::string id, archive, system_id;
   uint64_t offset = 0;
@@ -71,6 +76,8 @@ struct Snapshot {  // done.json
   ServerKind server;
   std::vector<std::string> keys;  // fingerprints of the recipients
   BackupStream stream;
+  Settings settings;       // DataSettings of the cluster; empty: an earlier release made it
+  bool described = false;  // its archive had an archive.json then
 
   std::string Folder() const { return archive + "/base/" + id + "/"; }  // below RootOf
 };

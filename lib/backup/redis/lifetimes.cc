@@ -10,7 +10,7 @@ namespace mainstay::backup::redis {
 namespace {
 
 // Only DUMP tells when a field of Redis was due. These read its two forms with lifetimes (rdbSaveObject in
-// rdb.c, listpack.c, lzf_d.c), and call `each(field, time)`.
+// rdb.c, listpack.c), and call `each(field, time)`. Lua is too slow to decompress them, so compression is off.
 constexpr char kReadFields[] = R"(
 local data, at
 local function take(format)
@@ -29,27 +29,11 @@ local function length()
   if b == 128 then return take('>I4') elseif b == 129 then return take('>I8') end
   return nil, b - 192
 end
-local function inflate(stop)
-  local out = {}
-  while at < stop do
-    local b = take('B')
-    if b < 32 then
-      for _ = 0, b do out[#out + 1] = bytes(1) end
-    else
-      local n = math.floor(b / 32)
-      if n == 7 then n = n + take('B') end
-      local back = b % 32 * 256 + take('B')
-      for _ = 1, n + 2 do out[#out + 1] = out[#out - back] end
-    end
-  end
-  return table.concat(out)
-end
-local function text(wanted)
+local function text()
   local n, form = length()
-  if n then return bytes(n) elseif form < 3 then return decimal(take('<i' .. 2 ^ form)) end
-  n = length()
-  length()
-  return wanted and inflate(at + n) or bytes(n)
+  if n then return bytes(n) end
+  assert(form < 3, 'rdbcompression is on')
+  return decimal(take('<i' .. 2 ^ form))
 end
 local function int64()  -- exactly, which a double cannot
   local low, high, sign = take('<I4'), take('<i4'), ''
@@ -73,27 +57,36 @@ local function entry()
   if size >= 16383 and string.byte(data, begin + size) == 0 then at = at + 1 end  -- one too long, at a boundary
   return value
 end
+local function ask(key, names, each)
+  for from = 1, #names, 1000 do
+    local to = math.min(from + 999, #names)
+    for i, time in ipairs(redis.call('HPEXPIRETIME', key, 'FIELDS', to - from + 1, unpack(names, from, to))) do
+      each(names[from + i - 1], time)
+    end
+  end
+end
 local function fields(key, each)
   data, at = redis.call('DUMP', key), 1
   local form = take('B')
-  if form == 24 then
-    local first = take('<I8')
+  if form == 4 or form == 16 then return end  -- which have no lifetimes
+  local names = redis.call('HKEYS', key)
+  if form ~= 24 and form ~= 25 then return ask(key, names, each) end
+  local first = take('<I8')
+  -- Asking is faster, and right while no field is due.
+  if first > (redis.call('TIME')[1] + 60) * 1000 and #names == redis.call('HLEN', key) then
+    ask(key, names, each)
+  elseif form == 24 then
     for _ = 1, length() do
       local after = length()
-      local field = text(after > 0)
-      text(false)
+      local field = text()
+      text()
       if after > 0 then each(field, first + after - 1) end
     end
-  elseif form == 25 then
-    at = at + 8
-    data, at = text(true), 7
+  else
+    data, at = text(), 7
     while string.byte(data, at) ~= 255 do
       local field, _, time = entry(), entry(), entry()
       each(field, tonumber(time))
-    end
-  elseif form ~= 4 and form ~= 16 then  -- which have no lifetimes
-    for _, field in ipairs(redis.call('HKEYS', key)) do
-      each(field, redis.call('HPEXPIRETIME', key, 'FIELDS', 1, field)[1])
     end
   end
 end
@@ -115,10 +108,18 @@ local function move_key(key)
   if time > 0 and time < limit then redis.call('PEXPIREAT', key, decimal(time + keys_by)) end
 end
 local function move_fields(key)
+  local names, due = {}, 0  -- neighbours with one time take one call
+  local function flush()
+    if names[1] then redis.call('HPEXPIREAT', key, decimal(due + fields_by), 'FIELDS', #names, unpack(names)) end
+    names = {}
+  end
   fields(key, function(field, time)
     if time > delay then time = time - delay end
-    if time > 0 and time < limit then redis.call('HPEXPIREAT', key, decimal(time + fields_by), 'FIELDS', 1, field) end
+    if time <= 0 or time >= limit then return end
+    if time ~= due or #names == 1000 then flush() end
+    names[#names + 1], due = field, time
   end)
+  flush()
 end
 if KEYS[1] then
   if redis.call('TYPE', KEYS[1]).ok == 'hash' then move_fields(KEYS[1]) end
@@ -139,6 +140,10 @@ std::string ScriptDigest() {
   SHA1(reinterpret_cast<const unsigned char*>(script.data()), script.size(),
        reinterpret_cast<unsigned char*>(digest.data()));
   return absl::BytesToHexString(digest);
+}
+
+std::string SetCompression(bool on) {
+  return EncodeCommand({"CONFIG", "SET", "rdbcompression", on ? "yes" : "no"});
 }
 
 // A member starts as a replica that serves nothing, and would refuse the script even from its own file.
@@ -164,16 +169,20 @@ bool NeedsFieldDelay(const ServerKind& writer) {
   return !writer.version.valkey && std::pair(writer.version.major, writer.version.minor) >= std::pair(7, 4);
 }
 
-std::string DelayFields() { return MoveLifetimes({"EVAL", Script(), "0"}, 0, kFieldDelayMs, 0); }
+std::string DelayFields() {
+  return SetCompression(false) + MoveLifetimes({"EVAL", Script(), "0"}, 0, kFieldDelayMs, 0);
+}
 
 std::string DelayFieldsOf(const std::string& key) {
   static const auto* const digest = new std::string(ScriptDigest());
   return MoveLifetimes({"EVALSHA", *digest, "1", key}, 0, kFieldDelayMs, 0);
 }
 
-std::string SettleLifetimes(bool delayed, int64_t shift_ms) {
+std::string SettleLifetimes(bool delayed, int64_t shift_ms, bool compression) {
   if (!delayed && shift_ms <= 0) return "";
-  return MoveLifetimes({"EVAL", Script(), "0"}, shift_ms, shift_ms, delayed ? kFieldDelayMs : 0);
+  return SetCompression(false) +
+         MoveLifetimes({"EVAL", Script(), "0"}, shift_ms, shift_ms, delayed ? kFieldDelayMs : 0) +
+         SetCompression(compression);
 }
 
 }  // namespace mainstay::backup::redis

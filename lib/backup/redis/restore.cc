@@ -6,14 +6,17 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "lib/backup/object_reader.h"
 #include "lib/backup/redis/lifetimes.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/redis/data/saved_files.h"
 
 namespace mainstay::backup::redis {
 namespace {
@@ -76,7 +79,7 @@ absl::StatusOr<StreamCut> Restore::ReadStream(const Sink& sink) {
   return out;
 }
 
-absl::StatusOr<StreamCut> Restore::WriteFile(const std::string& path, bool shift) {
+absl::StatusOr<StreamCut> Restore::WriteFile(const std::string& path, bool shift, bool compression) {
   const UniqueFd fd(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0600));
   if (!fd.valid()) return ErrnoStatus(errno, "creating", path);
   const Sink append = [&](absl::string_view bytes) {
@@ -85,39 +88,55 @@ absl::StatusOr<StreamCut> Restore::WriteFile(const std::string& path, bool shift
   };
   const std::string between = (DelaysFields(plan_) ? DelayFields() : "") +
                               EncodeCommand({"SELECT", absl::StrCat(plan_.snapshot.selected)});
-  MAINSTAY_RETURN_IF_ERROR(ReadSnapshot(append));
+  constexpr size_t kHeadBytes = 4096;
+  std::string head;
+  MAINSTAY_RETURN_IF_ERROR(ReadSnapshot([&](absl::string_view bytes) {
+    absl::StrAppend(&head, bytes.substr(0, kHeadBytes - head.size()));
+    return append(bytes);
+  }));
   MAINSTAY_RETURN_IF_ERROR(append(between));
-  MAINSTAY_ASSIGN_OR_RETURN(const StreamCut cut, ReadStream(append));
+  MAINSTAY_ASSIGN_OR_RETURN(StreamCut cut, ReadStream(append));
+  if (!absl::SimpleAtoi(engine::redis::RdbField(head, "used-mem"), &cut.snapshot_memory))
+    cut.snapshot_memory = 0;
   if (ftruncate(fd.get(), static_cast<off_t>(plan_.snapshot.stream.bytes + between.size() + cut.bytes)) != 0)
     return ErrnoStatus(errno, "cutting", path);
   const int64_t shift_ms = shift ? std::max<int64_t>(0, UnixMillis() - plan_.time_ms()) : 0;
-  MAINSTAY_RETURN_IF_ERROR(append(SettleLifetimes(DelaysFields(plan_), shift_ms)));
+  MAINSTAY_RETURN_IF_ERROR(append(SettleLifetimes(DelaysFields(plan_), shift_ms, compression)));
   if (fsync(fd.get()) != 0) return ErrnoStatus(errno, "writing", path);
   return cut;
 }
 
 // Never dump.rdb: with its replication id, the restored server would pass for a continuation of the old one.
-absl::StatusOr<StreamCut> Restore::WriteTo(const std::string& dir, bool shift) {
+absl::StatusOr<StreamCut> Restore::WriteTo(const std::string& dir, bool shift, bool compression) {
   if (shift) MAINSTAY_RETURN_IF_ERROR(CheckCanShift(plan_));
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
   const std::string unfinished = absl::StrCat(dir, "/", kUnfinishedFile);
-  absl::StatusOr<StreamCut> cut = WriteFile(unfinished, shift);
+  absl::StatusOr<StreamCut> cut = WriteFile(unfinished, shift, compression);
   if (!cut.ok()) {
     unlink(unfinished.c_str());
     return cut;
   }
+  MAINSTAY_RETURN_IF_ERROR(InstallAsAof(unfinished, dir, plan_.snapshot.server));
+  return cut;
+}
+
+absl::Status InstallAsAof(const std::string& file, const std::string& dir, const ServerKind& server) {
+  const std::string folder = dir + "/appendonlydir", base = "appendonly.aof.1.base.aof";
   std::string path = absl::StrCat(dir, "/", engine::redis::kSingleAof);
-  if (engine::redis::HasAofFolder(plan_.snapshot.server.version)) {
-    const std::string folder = dir + "/appendonlydir", base = "appendonly.aof.1.base.aof";
+  for (const std::string& former : {folder, path}) {
+    std::error_code error;
+    std::filesystem::remove_all(former, error);
+    if (error) return ErrnoStatus(error.value(), "deleting", former);
+  }
+  if (engine::redis::HasAofFolder(server.version)) {
     path = absl::StrCat(folder, "/", base);
     MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));
     MAINSTAY_RETURN_IF_ERROR(
         AtomicWriteFile(folder + "/appendonly.aof.manifest", absl::StrCat("file ", base, " seq 1 type b\n")));
   }
-  if (rename(unfinished.c_str(), path.c_str()) != 0) return ErrnoStatus(errno, "moving", unfinished);
+  if (rename(file.c_str(), path.c_str()) != 0) return ErrnoStatus(errno, "moving", file);
   MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(path)));
-  MAINSTAY_RETURN_IF_ERROR(SyncDir(dir));
-  return cut;
+  return SyncDir(dir);
 }
 
 }  // namespace mainstay::backup::redis

@@ -28,11 +28,11 @@ class Restore {
   absl::StatusOr<StreamCut> ReadStream(const Sink& sink = nullptr);  // the sink may get more than the cut
 
   // `dir` must have no data. A server finds the file only once it is whole. `shift`: adds the time since the
-  // target to all lifetimes.
-  absl::StatusOr<StreamCut> WriteTo(const std::string& dir, bool shift);
+  // target to all lifetimes. `compression`: the rdbcompression of the server that is to load it.
+  absl::StatusOr<StreamCut> WriteTo(const std::string& dir, bool shift, bool compression = true);
 
  private:
-  absl::StatusOr<StreamCut> WriteFile(const std::string& path, bool shift);
+  absl::StatusOr<StreamCut> WriteFile(const std::string& path, bool shift, bool compression);
   void Count(uint64_t bytes) { on_read_(read_ += bytes); }
 
   store::ObjectStore* const store_;
@@ -42,6 +42,9 @@ class Restore {
 };
 
 inline constexpr char kUnfinishedFile[] = "restoring.tmp";  // all that an interrupted WriteTo leaves
+
+// Makes `file` the whole append-only file that `server` finds in `dir`, in place of any other.
+absl::Status InstallAsAof(const std::string& file, const std::string& dir, const ServerKind& server);
 
 // FailedPrecondition: the lifetimes of this backup cannot be shifted.
 absl::Status CheckCanShift(const RestorePlan& plan);

@@ -162,6 +162,24 @@ absl::Status SelectSnapshot(const std::string& id, std::vector<History>* histori
   return absl::NotFoundError(absl::StrCat("there is no usable base backup ", id, "; ", others));
 }
 
+// The last snapshot before the time. But during a rolling update a replica of a newer version may have made that
+// one, so an earlier one serves if only that can be loaded by the server which was the primary then.
+const Snapshot& ChooseSnapshot(const Choice& choice, int64_t time_ms) {
+  const Snapshot* last = choice.window->SnapshotBefore(time_ms);
+  const std::vector<History::Link>& links = choice.history->links;
+  auto link = links.begin();
+  while (link + 1 != links.end() && link->archive->origin.created_ms > time_ms) ++link;
+  const ServerKind& primary = link->archive->origin.server;
+  const std::vector<const Snapshot*>& all = choice.window->snapshots;
+  for (auto it = std::find(all.rbegin(), all.rend(), last); it != all.rend(); ++it) {
+    std::vector<ServerKind> writers = {(*it)->server};
+    for (auto older = link; older != links.end() && older->limit > (*it)->offset; ++older)
+      writers.push_back(older->archive->origin.server);
+    if (CheckCanLoad(primary, writers).ok()) return **it;
+  }
+  return *last;
+}
+
 // Where pieces overlap, the older archive's serve: their names tell the time more closely.
 absl::Status AddSteps(store::ObjectStore* store, const Choice& choice, RestorePlan* plan) {
   std::vector<std::pair<Piece, const History::Link*>> pieces;
@@ -224,7 +242,7 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
     return absl::Status(chosen.status().code(),
                         absl::StrCat(chosen.status().message(), others.empty() ? "" : ". ", others));
   const Choice& choice = *chosen;
-  const Snapshot& snapshot = *choice.window->SnapshotBefore(target.time_ms == 0 ? INT64_MAX : target.time_ms);
+  const Snapshot& snapshot = ChooseSnapshot(choice, target.time_ms == 0 ? INT64_MAX : target.time_ms);
   RestorePlan plan{.root = catalog.root,
                    .target_ms = target.time_ms,
                    .complete_ms = snapshot.time_ms,

@@ -37,31 +37,44 @@ void StreamScanner::OnMark(const TimeMark& mark) {
   if (!done_) {
     cut_.bytes = at_;
     cut_.mark = mark;
+    cut_.keys = mark.counts.keys;
   } else if (mark.resumed && wrote_) {
     cut_.unmarked_until_ms = mark.time_ms;
   }
   wrote_ = false;
 }
 
+void StreamScanner::NoteDatabase(absl::string_view number) {
+  if (int32_t index = 0; absl::SimpleAtoi(number, &index))
+    cut_.databases = std::max(cut_.databases, int64_t{index} + 1);
+}
+
+void StreamScanner::NoteDatabases() {
+  const bool swaps = IsWord(kept_[0], "swapdb");
+  if (swaps || IsWord(kept_[0], "select")) NoteDatabase(kept_[1]);
+  if (swaps || IsWord(kept_[0], "move")) NoteDatabase(kept_[2]);
+}
+
 void StreamScanner::EndCommand() {
+  NoteDatabases();
   const std::string& name = kept_[0];
   if (IsWord(name, "multi") || IsWord(name, "exec")) {
     in_transaction_ = IsWord(name, "multi");
-  } else if (int32_t index = 0; IsWord(name, "select") && absl::SimpleAtoi(kept_[1], &index)) {
-    cut_.databases = std::max(cut_.databases, int64_t{index} + 1);
   } else if (IsWord(name, "spublish") && IsWord(kept_[1], engine::redis::kTimeChannel)) {
     if (const auto mark = ParseTimeMark(kept_[2]); mark && !in_transaction_) OnMark(*mark);
-  } else if (!IsWord(name, "ping") && !IsWord(name, "replconf")) {
+  } else if (!IsWord(name, "ping") && !IsWord(name, "replconf") && !IsWord(name, "select")) {
     wrote_ = true;
   }
-  if (restored_ && type_read_) {
-    addition_ = DelayFieldsOf(restored_->substr(0, restored_->size() - 2));
-    at_ += addition_.size();
-  }
+  if (restored_ && type_read_) addition_ = DelayFieldsOf(restored_->substr(0, restored_->size() - 2));
+  if (std::exchange(wrapped_, false)) addition_ = EncodeCommand({"EXEC"});
+  command_at_ = at_ += addition_.size();
   restored_.reset();
-  if (target_ms_ == 0 && !in_transaction_) cut_.bytes = at_;
+  if (target_ms_ == 0 && !in_transaction_) {
+    cut_.bytes = at_;
+    if (wrote_) cut_.keys = -1;
+  }
   words_ = word_ = 0;
-  in_options_ = is_time_ = type_read_ = false;
+  in_options_ = is_time_ = type_read_ = copies_ = is_database_ = false;
   for (std::string& word : kept_) word.clear();
 }
 
@@ -77,6 +90,13 @@ void StreamScanner::EndWord() {
     in_options_ = is_time_ = false;
   } else if (in_options_) {
     OnOption();
+  } else if (copies_ && word_ > 2) {  // COPY FROM TO [DB NUMBER] [REPLACE]
+    if (is_database_) NoteDatabase(option_);
+    is_database_ = IsWord(option_, "db");
+  } else if (word_ == 0 && IsWord(kept_[0], "copy")) {
+    copies_ = true;
+  } else if (word_ == 0 && IsWord(kept_[0], "vadd")) {
+    wraps_ = !in_transaction_ && words_ > 1 && at_ - command_at_ <= kLongestHead;
   } else if (word_ == 0 && delay_fields_ && IsWord(kept_[0], "restore")) {
     restored_.emplace();
   } else if (word_ == 1 && delay_fields_) {
@@ -115,7 +135,7 @@ size_t StreamScanner::ReadWord(absl::string_view bytes) {
   if (word_ < kKeptWords) kept_[word_].append(bytes.data(), std::min(n, kKeptBytes - kept_[word_].size()));
   ReadRestore(bytes.substr(0, n));
   left_ -= n;
-  if (in_options_) option_.append(bytes.data(), std::min(n, kKeptBytes - option_.size()));
+  if (in_options_ || copies_) option_.append(bytes.data(), std::min(n, kKeptBytes - option_.size()));
   if (!is_time_) at_ += n;
   if (left_ == 0) EndWord();
   return n;
@@ -139,7 +159,8 @@ bool StreamScanner::ReadLength(char c) {
 }
 
 absl::Status StreamScanner::Feed(absl::string_view bytes) {
-  output_.clear();
+  output_.assign(held_);
+  held_.clear();
   size_t copied = 0;
   for (size_t i = 0; i < bytes.size() && !done_;) {
     const bool replaced = is_time_;
@@ -150,12 +171,22 @@ absl::Status StreamScanner::Feed(absl::string_view bytes) {
       return absl::DataLossError(absl::StrCat("byte ", at_, " after the snapshot is no part of a command"));
     }
     if (replaced) copied = i;
-    if (!addition_.empty()) {
+    if (!addition_.empty() || wraps_) {
       absl::StrAppend(&output_, bytes.substr(copied, i - copied), std::exchange(addition_, ""));
       copied = i;
     }
+    if (std::exchange(wraps_, false)) {
+      const std::string multi = EncodeCommand({"MULTI"});
+      output_.insert(output_.size() - (at_ - command_at_), multi);
+      at_ += multi.size();
+      wrapped_ = true;
+    }
   }
   output_.append(bytes.data() + copied, bytes.size() - copied);
+  if (const uint64_t head = at_ - command_at_; word_ == 0 && !done_ && head <= kLongestHead) {
+    held_ = output_.substr(output_.size() - head);
+    output_.resize(output_.size() - head);
+  }
   return absl::OkStatus();
 }
 

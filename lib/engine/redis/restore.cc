@@ -32,15 +32,6 @@ absl::Status Rename(const std::string& from, const std::string& to) {
   return SyncDir(DirName(to));
 }
 
-// An open server would evict the excess. A cache that was full may come back a little larger.
-absl::Status CheckFits(const MemoryFacts& memory) {
-  if (memory.max == 0 || memory.policy == "noeviction" || memory.used <= memory.max + memory.max / 10)
-    return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat(
-      "the restored data take ", Megabytes(memory.used), ", and maxmemory is ", Megabytes(memory.max),
-      ", so the former ones stay: raise redis.parameters.maxmemory, or restore with --to"));
-}
-
 }  // namespace
 
 bool DataDir::Swapping() const { return access(PathOf(kSwapFolder).c_str(), F_OK) == 0; }
@@ -178,7 +169,12 @@ absl::Status RedisEngine::PutRestored(DataState next, MonoTime deadline) {
         absl::StrCat("the restored data were not loaded, and the former ones stay: ", started.message(),
                      ". Check the server's log and memory, and redis.start_timeout"));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
-  MAINSTAY_RETURN_IF_ERROR(CheckFits(info.memory.value_or(MemoryFacts{})));
+  const MemoryFacts memory = info.memory.value_or(MemoryFacts{});
+  MAINSTAY_RETURN_IF_ERROR(CheckKeyCount(info, note.keys));
+  MAINSTAY_RETURN_IF_ERROR(CheckFits(memory));
+  // Otherwise a full cache would pass for data that are too large for the default maxmemory.
+  if (const int64_t most = settings_.Budget().maxmemory; RestoredFit(memory.used, most))
+    next.maxmemory = most;
   next.run_id = note.run_id = info.server.value_or(ServerFacts{}).run_id;
   next.keys = info.keys.value_or(0) > 0;
   next.loaded = SavedFile::kAof;
@@ -193,6 +189,7 @@ absl::Status RedisEngine::PutRestored(DataState next, MonoTime deadline) {
 }
 
 absl::Status RedisEngine::BootstrapByRestore(const DataState& next, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));  // the restore asks it for its version and settings
   const absl::Status fetched = options_.restore([&](const std::string& activity) {
     board_.SetActivity(activity);
     return canceller_.Sleep(std::chrono::milliseconds(50), deadline);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/backup/part_writer.h"
 #include "lib/backup/redis/lifetimes.h"
+#include "lib/backup/redis/loading.h"
 #include "lib/backup/redis/restore.h"
 #include "lib/backup/redis/retention.h"
 #include "lib/backup/redis/spool.h"
@@ -63,7 +64,8 @@ class RedisArchive : public testing::Test {
     Upload();
   }
   // Returns its folder.
-  std::string Save(char archive, int second, const std::string& letters) {
+  std::string Save(char archive, int second, const std::string& letters, const char* version = "8.8.0",
+                   bool described = false) {
     Snapshot s{.id = NewId(At(second)),
                .archive = Id(archive),
                .system_id = "s",
@@ -71,7 +73,8 @@ class RedisArchive : public testing::Test {
                .started_ms = At(second),
                .ended_ms = At(second),
                .time_ms = At(second),
-               .server = Kind(false, "8.8.0")};
+               .server = Kind(false, version),
+               .described = described};
     const std::string folder = RootOf("c") + s.Folder();
     PartWriter writer(store_.get(), folder, SnapshotPartName, {}, [](const BackupProgress&) {});
     writer.Begin({.name = "dump"});
@@ -100,6 +103,9 @@ class RedisArchive : public testing::Test {
     ASSERT_TRUE(ApplyRetention(store_.get(), ReadCatalog(store_.get(), "c").value(),
                                {"s", At(now) - At(since)}, At(now))
                     .ok());
+  }
+  std::string ProblemOf(size_t archive) {
+    return ReadCatalog(store_.get(), "c").value().archives.at(archive).problem;
   }
   size_t Objects(char archive) { return store_->List({RootOf("c") + Id(archive)}, {}).value().size(); }
 
@@ -187,6 +193,90 @@ TEST_F(RedisArchive, RetentionKeepsEverySecondOfItsPeriod) {
   Expire(1000, 2000);
   EXPECT_EQ(Restored({.system_id = "s"}), "ABCdefg");
   EXPECT_EQ(Objects('9'), 3U);
+}
+
+TEST_F(RedisArchive, ASnapshotOfANewerReplicaIsPassedOver) {
+  Begin('1', 0);
+  Record('1', 0, "abcdef");
+  Save('1', 1, "X", "9.0.0");
+  EXPECT_EQ(Restored({At(2)}), "Xb") << "there is no other";
+  Save('1', 2, "AB");
+  Save('1', 4, "ABCD", "9.0.0");
+  EXPECT_EQ(Restored({At(5)}), "ABcde");
+  EXPECT_EQ(Restored({}), "ABcdef");
+  EXPECT_EQ(Restored({.backup = Plan({At(1)})->snapshot.id}), "Xbcdef");
+}
+
+TEST_F(RedisArchive, ALostDescriptionIsDamageAlsoWithoutAStream) {
+  Save('1', 1, "A");  // as while the cluster follows a source
+  EXPECT_EQ(ProblemOf(0), "");
+  Save('1', 2, "AB", "8.8.0", true);
+  EXPECT_THAT(ProblemOf(0), HasSubstr("archive.json"));
+}
+
+TEST(RedisStream, EveryCommandThatNamesADatabaseCounts) {
+  const auto databases = [](const std::vector<std::string>& command) {
+    StreamScanner scanner(0);
+    EXPECT_TRUE(scanner.Feed(EncodeCommand(command)).ok());
+    return scanner.cut().databases;
+  };
+  EXPECT_EQ(databases({"SELECT", "20"}), 21);
+  EXPECT_EQ(databases({"move", "50", "20"}), 21);
+  EXPECT_EQ(databases({"SWAPDB", "40", "1"}), 41);
+  EXPECT_EQ(databases({"SWAPDB", "1", "40"}), 41);
+  EXPECT_EQ(databases({"COPY", "a", "b", "REPLACE", "db", "30"}), 31);
+  EXPECT_EQ(databases({"COPY", "DB", "50"}), 1);
+  EXPECT_EQ(databases({"SET", "50", "50"}), 1);
+}
+
+TEST(RedisStream, AVectorIsAddedInATransaction) {
+  const std::string add = EncodeCommand({"vadd", "k", "VALUES", "1", "1", "e", "CAS"});
+  const std::string within = EncodeCommand({"MULTI"}) + add + EncodeCommand({"EXEC"});
+  const std::string other = EncodeCommand({"SET", "VADD", add});
+  const std::string stream = add + other + within + add, expected = within + other + within + within;
+  for (size_t piece = 1; piece <= stream.size(); ++piece) {
+    StreamScanner scanner(0);
+    std::string output;
+    for (size_t at = 0; at < stream.size(); at += piece) {
+      ASSERT_TRUE(scanner.Feed(stream.substr(at, piece)).ok());
+      output += scanner.output();
+    }
+    ASSERT_EQ(output, expected);
+    ASSERT_EQ(scanner.cut().bytes, output.size());
+  }
+}
+
+TEST(RedisStream, TheKeysAreKnownOnlyAtAMark) {
+  StreamScanner scanner(0);
+  ASSERT_TRUE(scanner.Feed(Write('a', 1) + EncodeCommand({"PING"})).ok());
+  EXPECT_EQ(scanner.cut().keys, 5);
+  ASSERT_TRUE(scanner.Feed(EncodeCommand({"DEL", "k"})).ok());
+  EXPECT_EQ(scanner.cut().keys, -1);
+}
+
+TEST(RedisLoading, GetsOnlyTheSettingsOfTheData) {
+  const Snapshot stored{.stream = {.parts = 1},
+                        .settings = {{"databases", "64"},
+                                     {"ts-retention-policy", "9"},
+                                     {"ts-global-password", "x"},
+                                     {"loadmodule", "x.so"},
+                                     {"hll-sparse-max-bytes", "1\nport 1"}}};
+  const Snapshot read = ParseSnapshot(ToJson(stored)).value();
+  EXPECT_EQ(SettingsToLoad(read, {}), (Settings{{"databases", "64"}, {"ts-retention-policy", "9"}}));
+  const Settings known = {{"databases", "16"}};
+  EXPECT_EQ(SettingsToLoad(read, {.databases = 99}, &known), (Settings{{"databases", "99"}}));
+  EXPECT_EQ(SettingsToLoad({}, {}), known);
+}
+
+TEST(RedisLoading, TheCauseOfACrashIsAtTheHeadOfItsReport) {
+  const std::string before = "1:S 01 Jan # WARNING overcommit\n1:S 01 Jan # Bad file format\n";
+  EXPECT_EQ(ExitReason("first\n" + before + "1:S 01 Jan # Error condition on socket for SYNC: refused\n"),
+            "WARNING overcommit Bad file format");
+  EXPECT_EQ(
+      ExitReason(before +
+                 "\n=== REDIS BUG REPORT START: Cut & paste ===\n1:S 01 Jan # === ASSERTION FAILED ===\n"
+                 "1:S 01 Jan # ==> aof.c:1 'x' is not true\n\n------ STACK TRACE ------\nmain\nfooter\n"),
+      "=== ASSERTION FAILED === ==> aof.c:1 'x' is not true");
 }
 
 TEST(RedisStream, NeitherAValueNorATransactionIsCut) {

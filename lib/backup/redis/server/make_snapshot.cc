@@ -85,15 +85,25 @@ absl::StatusOr<Snapshot> MakeSnapshot(store::ObjectStore* store, const SnapshotO
                                       const ProgressCallback& on_progress) {
   ReplicaLink link(nullptr);
   absl::Status status = absl::InvalidArgumentError("no server is named");
-  for (const Source& source : options.sources)
-    if (!status.ok()) status = AwaitSource(source, options.archive, &link);
+  for (const Source& source : options.sources) {
+    status = AwaitSource(source, options.archive, &link);
+    if (status.ok()) status = CheckCanLoad(options.server, {KindOf(link.info())});
+    if (status.ok()) break;
+  }
   MAINSTAY_RETURN_IF_ERROR(status);
   Snapshot out{.id = NewId(UnixMillis()),
                .system_id = options.system_id,
                .started_ms = UnixMillis(),
                .from_replica = link.info().replication->role == engine::redis::Role::kReplica,
                .server = KindOf(link.info()),
-               .keys = options.keys};
+               .keys = options.keys,
+               .settings = DataSettings(options.settings)};
+  const absl::Status described =
+      store::GetText(
+          store, absl::StrCat(RootOf(options.cluster), link.info().replication->replid, "/", kArchiveJson),
+          kMaxInfo, kNoDeadlineOfItsOwn)
+          .status();
+  out.described = described.ok();  // an error of the storage shows when the parts are written
   for (const engine::redis::DatabaseFacts& database : link.info().databases) {
     out.counts.keys += database.keys;
     out.counts.expiring += database.expires;

@@ -19,6 +19,9 @@ struct SnapshotOptions {
   std::string cluster, system_id;
   std::string archive;          // the replication id that the server must have; "": any
   std::vector<Source> sources;  // the first that answers is used
+  // Of the member that asks for the snapshot. A source whose snapshot it could not load is passed over.
+  ServerKind server;
+  Settings settings;
   std::vector<AgeRecipient> recipients;
   std::vector<std::string> keys;  // their fingerprints
 };

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/engine/redis/info/memory_budget.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -61,6 +62,21 @@ absl::Status CheckCanLoad(const ServerKind& server, const std::vector<ServerKind
   return absl::OkStatus();
 }
 
+absl::Status CheckKeyCount(const Info& loaded, int64_t keys) {
+  if (keys < 0 || loaded.keys.value_or(0) == keys) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      "the restored data have ", loaded.keys.value_or(0), " keys, and the primary had ", keys,
+      ": choose another time or base backup, or look at these data with `mainstay restore --to`"));
+}
+
+absl::Status CheckFits(const MemoryFacts& memory) {
+  if (memory.max == 0 || memory.policy == "noeviction" || RestoredFit(memory.used, memory.max))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the restored data take ", Megabytes(memory.used), ", and maxmemory is ", Megabytes(memory.max),
+      ", so the former ones stay: raise redis.parameters.maxmemory, or restore with --to"));
+}
+
 absl::StatusOr<RestoredNote> ParseRestoredNote(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(const Json json, ParseJson(text, kMaxRestoredNote));
   const JsonView view(&json, kRestoredNote);
@@ -69,6 +85,7 @@ absl::StatusOr<RestoredNote> ParseRestoredNote(absl::string_view text) {
   MAINSTAY_ASSIGN_OR_RETURN(out.system_id, view.String("system_id", 64));
   MAINSTAY_ASSIGN_OR_RETURN(out.databases, view.Int("databases", 1, INT64_MAX));
   MAINSTAY_ASSIGN_OR_RETURN(out.run_id, view.String("run_id", 64));
+  MAINSTAY_ASSIGN_OR_RETURN(out.keys, view.IntOr("keys", -1, INT64_MAX, -1));
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> writers, view.Array("writers", kMaxWriters));
   for (const JsonView& writer : writers) {
     MAINSTAY_ASSIGN_OR_RETURN(out.writers.emplace_back(), ReadServerKind(writer));
@@ -83,11 +100,9 @@ absl::StatusOr<RestoredNote> ReadRestoredNote(const std::string& folder) {
 }
 
 absl::Status WriteRestoredNote(const std::string& folder, const RestoredNote& note) {
-  OrderedJson json = {{"request", note.request},
-                      {"system_id", note.system_id},
-                      {"databases", note.databases},
-                      {"run_id", note.run_id},
-                      {"writers", OrderedJson::array()}};
+  OrderedJson json = {{"request", note.request},     {"system_id", note.system_id},
+                      {"databases", note.databases}, {"run_id", note.run_id},
+                      {"keys", note.keys},           {"writers", OrderedJson::array()}};
   for (const ServerKind& writer : note.writers) json["writers"].push_back(ToJson(writer));
   return AtomicWriteFile(absl::StrCat(folder, "/", kRestoredNote), DumpJson(json) + "\n");
 }

@@ -38,7 +38,12 @@ struct RestoredNote {
   std::vector<ServerKind> writers;
   int64_t databases = 1;  // the highest number in use, plus one
   std::string run_id;     // of the process that first loaded them; "": they still wait
+  int64_t keys = -1;      // that the primary had at the target; -1: not known
 };
+// DataLoss: the server that has loaded restored data has not `keys` keys. -1 always passes.
+absl::Status CheckKeyCount(const Info& loaded, int64_t keys);
+// FailedPrecondition: once it opens, the server would evict more than a tenth of these data.
+absl::Status CheckFits(const MemoryFacts& memory);
 absl::StatusOr<RestoredNote> ParseRestoredNote(absl::string_view text);
 absl::StatusOr<RestoredNote> ReadRestoredNote(const std::string& folder);
 absl::Status WriteRestoredNote(const std::string& folder, const RestoredNote& note);

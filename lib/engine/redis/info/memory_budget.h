@@ -37,6 +37,8 @@ bool LeavesRoom(const MemoryBudget& budget, const MemoryFacts& memory);
 // Whether the derived maxmemory is to be in force. Data that fill it must have grown under it: `grown_under`
 // is the maxmemory of the primary that took them (0: none).
 bool MayEnforce(const MemoryBudget& budget, const MemoryFacts& memory, int64_t grown_under);
+// Whether restored data count as grown under this maxmemory. A cache that was full may come back a little larger.
+inline bool RestoredFit(int64_t used, int64_t maxmemory) { return used - maxmemory <= maxmemory / 10; }
 
 // Warnings; "": none.
 std::string LimitProblem(const MemoryBudget& budget, const MemoryFacts& memory);  // the kernel may kill it
