@@ -149,6 +149,7 @@ mainstay_cluster_test(redis_backup_contents 600 long)
 mainstay_cluster_test(redis_backup_faults 600 long)
 mainstay_cluster_test(redis_backup_fields 600 long)
 mainstay_cluster_test(redis_backup_in_place 600 long)
+mainstay_cluster_test(redis_backup_loading 600 long)
 mainstay_cluster_test(redis_backup_verbs 600 long)
 # To another version, or from Redis to Valkey, one member after the other: ./dev test --versions
 mainstay_cluster_test(redis_upgrade 600 long)

@@ -92,6 +92,11 @@ class LoneServer(Asked):
 
 
 class RecordingMember(Asked, ArchivingMember, RedisMember):
+    def config(self):
+        out = super().config()
+        out["redis"]["memory_limit"] = self.cluster.memory_limit
+        return out
+
     def wire(self):
         wire = Wire(("127.0.0.1", self.pg_port), BOUND)
         try:
@@ -112,6 +117,7 @@ class RecordingCluster(ArchivingCluster, RedisCluster):
     engine = ENGINE
     more_users = (f"user root on >{PASSWORD} ~* &* +@all",)
     bound = BOUND
+    memory_limit = 0  # as the agents are told it; no kernel enforces it
 
     def __init__(self, n=3, **options):
         super().__init__(n, **{"profile": "fast", "storage": "directory", "interval": "24h", **options})
@@ -162,6 +168,12 @@ class RecordingCluster(ArchivingCluster, RedisCluster):
     def objects(self, pattern):
         """Of a storage that is a directory."""
         return sorted(pathlib.Path(self.backups, self.name, "redis").glob(f"*/{pattern}"))
+
+    def empty_server(self):
+        """Beside the cluster, and of its version."""
+        folder = tempfile.mkdtemp(dir=self.scratch.path)
+        self.own(folder)
+        return LoneServer(self, "--dir", folder, "--save", "")
 
     # ---- restores ----
     @contextlib.contextmanager

@@ -65,8 +65,9 @@ class RedisMember(Member):
             return None
         for pid in procs.tree(self.shim.pid):
             try:
-                with open(f"/proc/{pid}/comm") as f:
-                    if f.read().strip() in PROGRAMS.values():
+                with open(f"/proc/{pid}/comm") as f, open(f"/proc/{pid}/cmdline", "rb") as title:
+                    # A restore loads its data in a second one, which has no port.
+                    if f.read().strip() in PROGRAMS.values() and not re.search(rb"\.load\b", title.read()):
                         return pid
             except OSError:
                 continue

@@ -1,14 +1,17 @@
 """What a Redis primary held at each moment, as a client saw it: random writes of all types, and a digest after each. Nothing here reads an archive.
 
 Mainstay forbids DEBUG, so a script makes the digest: of values, deadlines of keys and of hash fields, consumer groups and their pending entries.
+Functions are added to it.
 """
 import contextlib
 import random
+import sys
 import threading
 import time
 from dataclasses import dataclass
 
 from harness import Failure
+from redis_commands import Sweep
 from redis_servers import encode
 from torture_backup_plan import SLACK
 
@@ -36,18 +39,36 @@ local read = {
   stream = function(key)
     local out = {redis.call('XRANGE', key, '-', '+')}
     for _, group in ipairs(redis.call('XINFO', 'GROUPS', key)) do
-      out[#out + 1] = {group[2], group[8], redis.call('XPENDING', key, group[2])}
+      out[#out + 1] = {group[2], group[4], group[8], redis.call('XPENDING', key, group[2])}
+    end
+    local info = redis.call('XINFO', 'STREAM', key)
+    for i = 1, #info, 2 do
+      if info[i] == 'last-generated-id' or info[i] == 'idmp-maxsize' then out[#out + 1] = info[i + 1] end
     end
     return out
   end,
+  array = function(key) return {redis.call('ARSCAN', key, 0, 1e6), redis.call('ARNEXT', key)} end,
+  vectorset = function(key)
+    local out = {}
+    for i, name in ipairs(sorted(redis.call('VRANDMEMBER', key, 1000))) do
+      out[i] = {name, redis.call('VEMB', key, name), redis.call('VGETATTR', key, name)}
+    end
+    return out
+  end,
+  ft_index0 = function(key)  -- of RediSearch 1, whose dumps differ for the same data, and which replicates no synonyms and no FT.ALTER
+    return redis.call('FT.SEARCH', key:sub(5), 'hello|world', 'WITHPAYLOADS', 'NOCONTENT')
+  end,
+  trietype0 = function(key) return {redis.call('FT.SUGGET', key, 'o'), sorted(redis.call('FT.SUGGET', key, 't'))} end,
+  ft_invidx = function() return 0 end,
 }
+local function dumped(key) return redis.sha1hex(redis.call('DUMP', key)) end
 local lines = {}
 for db = 0, 15 do
   redis.call('SELECT', db)
   for _, key in ipairs(redis.call('KEYS', '*')) do
     if key ~= 'mainstay:probe' then
       local kind = redis.call('TYPE', key).ok
-      lines[#lines + 1] = table.concat({db, key, kind, redis.sha1hex(cjson.encode(read[kind](key))):sub(1, 12), deadline(key)}, ' ')
+      lines[#lines + 1] = table.concat({db, key, kind, redis.sha1hex(cjson.encode((read[kind] or dumped)(key))):sub(1, 12), deadline(key)}, ' ')
     end
   end
 end
@@ -59,15 +80,20 @@ def has_field_expiry(wire):
     return wire.call("COMMAND", "INFO", "HPEXPIRETIME") != [None]
 
 
-def digest_of(answer):
-    if isinstance(answer, Exception):
-        raise Failure(f"no digest: {answer}")
-    return frozenset(answer.splitlines())
+def digest_commands(field_expiry):
+    return ("EVAL", DIGEST, 0, field_expiry), ("FUNCTION", "LIST")
+
+
+def digest_of(keys, libraries):
+    if isinstance(keys, Exception) or (isinstance(libraries, Exception) and "unknown command" not in str(libraries)):  # Redis 6.2
+        raise Failure(f"no digest: {keys if isinstance(keys, Exception) else libraries}")
+    functions = [] if isinstance(libraries, Exception) else [f"library {library[1]}" for library in libraries]
+    return frozenset(map(sys.intern, keys.splitlines() + functions))
 
 
 def digest(wire):
-    """A line for each key."""
-    return digest_of(wire.call("EVAL", DIGEST, 0, has_field_expiry(wire)))
+    """A line for each key, and for each library of functions."""
+    return digest_of(*(wire.call(*command) for command in digest_commands(has_field_expiry(wire))))
 
 
 def draw_write(rng, field_expiry):
@@ -169,7 +195,7 @@ class Writer:
     def __init__(self, cluster, seed, pause=0.025):
         self.cluster, self.rng, self.pause, self.history = cluster, random.Random(seed), pause, History()
         self.rest, self.ended, self.acked = threading.Lock(), threading.Event(), 0
-        self.wire, self.field_expiry, self.sent = None, False, 0.0
+        self.wire, self.field_expiry, self.sent, self.sweep = None, False, 0.0, None
         self.thread = threading.Thread(target=self._run, daemon=True)
         self.thread.start()
 
@@ -186,23 +212,42 @@ class Writer:
         self.wire = self.wire and self.wire.close()
 
     def _digest_after(self, *commands):
-        commands += (("EVAL", DIGEST, 0, self.field_expiry), ("ROLE",))
+        """Their replies, and the digest."""
+        commands += (*digest_commands(self.field_expiry), ("ROLE",))
         self.wire.sock.sendall(b"".join(encode(*command) for command in commands))
-        *_, answer, role = [self.wire.read() for _ in commands]
+        *replies, keys, libraries, role = [self.wire.read() for _ in commands]
         if isinstance(role, Exception) or role[0] != "master":
             raise Failure("no longer the primary")
-        return digest_of(answer)
+        return replies, digest_of(keys, libraries)
 
     def _connect(self):
         if primary := self.cluster.primary():
             self.wire = primary.wire()
             self.field_expiry = has_field_expiry(self.wire)
-            self.history.found(self._digest_after(), self.sent, time.time())
+            self.history.found(self._digest_after()[1], self.sent, time.time())
+
+    def _record(self, *commands):
+        self.sent = time.time()
+        replies, has = self._digest_after(*commands)
+        self.history.states.append(State(has, self.sent, time.time()))
+        return replies, has
 
     def _write(self):
-        self.sent = time.time()
-        self.history.states.append(State(self._digest_after(*draw_write(self.rng, self.field_expiry)), self.sent, time.time()))
+        for _ in range(min(3, len(self.sweep.waiting)) if self.sweep else 0):
+            self.sweep.step(self._record)
+        self._record(*draw_write(self.rng, self.field_expiry))
         self.acked += 1
+
+    def begin_sweep(self, port):
+        """Between its random writes, it sends every write command of the server (redis_commands.py)."""
+        with self.rest, contextlib.closing(self.cluster.wait_primary().wire()) as wire:
+            self.sweep = Sweep(wire, self.rng, port)
+
+    def end_sweep(self):
+        while left := len(self.sweep.waiting):
+            self.cluster.wait(f"the client gets on with {self.sweep.waiting[left - 1:]}", lambda: len(self.sweep.waiting) < left, self.cluster.bound)
+        if self.sweep.problems:
+            raise Failure("commands did not do what the test expects: " + "; ".join(self.sweep.problems))
 
     def writes(self, count, timeout=60):
         target = self.acked + count

@@ -99,6 +99,8 @@ class Lifetimes(RecordingCase):
             primary.call("HSET", "hash", "short", 1, "kept", 1, "plain", 1, db=db)
             if self.fields:
                 primary.call("HEXPIRE", "hash", self.LIFE, "FIELDS", 2, "short", "kept", db=db)
+                primary.call("HSET", "brief", "only", 1, db=db)  # the key counts, though nothing is left of it
+                primary.call("HEXPIRE", "brief", self.LIFE, "FIELDS", 1, "only", db=db)
             if not db:
                 primary.archive("backup")
         for db in (0, 5):

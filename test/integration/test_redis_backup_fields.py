@@ -48,7 +48,9 @@ class Fields(RecordingCase):
             primary.call("EVAL", MIGRATE, 2, key, key.replace("stream", "migrated"), db=3)
             primary.call("EVAL", MIGRATE + " redis.call('HSET', KEYS[2], 'more', 1)", 2, key, key.replace("stream", "in-a-transaction"), db=3)
         for key in primary.call("KEYS", "*", db=3):
-            primary.call(*CHANGES[int(key.split(":")[2])].replace(" K ", f" {key} ").split(), db=3)
+            change = CHANGES[int(key.split(":")[2])].replace(" K ", f" {key} ").split()
+            if primary.call("COMMAND", "INFO", change[0]) != [None]:  # Redis 7.4 lacks some
+                primary.call(*change, db=3)
         due, then, when = time.time() + LIFE, fields_of(primary), c.moment()
         c.wait("their time is over", lambda: time.time() > due, 2 * LIFE)
         with c.restored(when) as copy:

@@ -1,4 +1,6 @@
-"""The lives of `./dev torture --backup --engine redis`: drawn from the seed alone, and judged by what a client saw (redis_history.py)."""
+"""The lives of `./dev torture --backup --engine redis`: drawn from the seed alone, and judged by what a client saw (redis_history.py).
+
+In each life the client sends every write command of the server, in and out of transactions (redis_commands.py)."""
 import math
 import random
 import time
@@ -50,6 +52,7 @@ class Living:
         self.c.bound = o.heal
         self.key = ("--identity", self.c.identity())
         self.writer, self.history, self.restores = None, None, 0
+        self.migrated = None  # takes the keys of MIGRATE
         self.unbroken = 0.0  # since when there must be no gap
         self.promised = []  # the ranges that `status` has named
 
@@ -58,10 +61,14 @@ class Living:
         self.writer = Writer(self.c, f"{self.o.seed}/{self.life.number}", pause=0.04)
         self.history = self.writer.history
         self.unbroken = self.settle()[0]
+        self.migrated = self.c.empty_server()
+        self.writer.begin_sweep(self.migrated.port)
 
     def close(self):
         if self.writer:
             self.writer.ended.set()
+        if self.migrated:
+            self.migrated.close()
         self.c.close()
 
     def settle(self):
@@ -84,6 +91,7 @@ class Living:
 
     # ---- judgement ----
     def judge(self, rng):
+        self.writer.end_sweep()
         c, claim = self.c, self.settle()
         c.wait("status has no problem with the archive", lambda: not any(map(c.archive_status().get, ("problem", "backup_problem"))), self.o.heal)
         c.kill_everything()  # the archive stands still from here on, and must suffice
