@@ -47,7 +47,7 @@ MonoTime Wake(const State& s, MonoTime now) {
   Earliest(now, s.promised_until, &wake);
   if (s.phase == Phase::kFreezing) {
     Earliest(now, s.attempt.started + s.set->freeze_wait, &wake);
-    Earliest(now, VotersAwaitedUntil(s, now), &wake);
+    Earliest(now, StandbysAwaitedUntil(s, now), &wake);
   }
   Earliest(now, s.phase_since + s.set->suspicion, &wake);  // an unconfirmed record that names this member
   if (s.phase != Phase::kReplica) return wake;

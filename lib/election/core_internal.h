@@ -125,7 +125,7 @@ inline constexpr char kShutdownRequest[] = "shutdown";  // as Pending::id
 void NameFrozenVoters(const Context& c, Record* r);
 void NameStreamingVoters(const Context& c, uint64_t offset, Record* r);
 void EndTermStart(const State& s, Record* r);  // by a holder that has opened
-MonoTime VotersAwaitedUntil(const State& s, MonoTime now);
+MonoTime StandbysAwaitedUntil(const State& s, MonoTime now);
 bool VoterCounts(const State& s, const Name& name, const Position& p);  // a voter, on the holder's log (S6)
 bool HasEarlierWrites(const Record& r, const Position& p);              // all from before Record::start
 

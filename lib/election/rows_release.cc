@@ -1,4 +1,6 @@
 // Demotion: stop the database, then release the lock (rows stepdown.*, release.*).
+#include <algorithm>
+
 #include "lib/election/rows_internal.h"
 
 namespace mainstay::election {
@@ -53,8 +55,10 @@ void ActRelease(Context& c) {
   // A cluster that was bootstrapped and never opened is not this cluster yet: others may bootstrap theirs.
   if (s.db.unopened && r.cluster_id == s.db.system_id) r.cluster_id.clear();
   r.release.final = end.value_or(Position{});
+  // The write that raised the base may never have landed, and a member that diverged must not count as complete.
+  if (end && !r.start && SyncMode(s)) r.base = std::max(r.base, end->lineage);
   // The log has not grown since the term began, so the members of the term before may take over too.
-  if (end && r.start && end->offset == r.start->offset) r.base = std::min(r.base, r.start->former_base);
+  if (end && r.start && end->offset <= r.start->offset) r.base = std::min(r.base, r.start->former_base);
   if (s.demotion->failed_early) r.failed_openings.push_back(c.set().self.name);
   if (r.failed_openings.size() > kMaxFailedOpenings) r.failed_openings.erase(r.failed_openings.begin());
   if (AdminIs(s, AdminKind::kSwitchover)) {

@@ -260,8 +260,6 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
   if (const Name later = OfLaterTerm(s, now); !later.empty() && !forced)
     return {TakeoverDecision::kBlocked, "",
             later + " has data of a later epoch than the record's: " + DescribeAnswers(all)};
-  if (SelfComplete(s) && now < VotersAwaitedUntil(s, now))
-    return {TakeoverDecision::kWait, "", "waiting for the voters"};
   if (SelfComplete(s))
     return {TakeoverDecision::kTake, s.set->self.name,
             "has every write of this term (" + DescribeAnswers(all) + ")"};
@@ -281,6 +279,8 @@ const TakeoverDecision& DecideTakeover(const Context& c) {
                   "this member lacks the last writes from before the handover between the sites (" +
                       c.decision->why + ")" + kWaitOrAcceptLoss};
   }
+  if (c.decision->choice == TakeoverDecision::kTake && c.now < StandbysAwaitedUntil(c.s, c.now))
+    c.decision = {TakeoverDecision::kWait, "", "waiting for the standbys"};
   return *c.decision;
 }
 

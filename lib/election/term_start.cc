@@ -3,6 +3,7 @@
 // The write that begins a term names its voters, so its database never opens without standbys. None of them has
 // more log than the new holder, so whatever one of them has beyond Record::start is of this term. That makes their
 // positions comparable before they have noted the new lineage, and shows when a voter lacks earlier writes.
+// A frozen position is the end of a whole record, because that is where the new log branches off.
 #include <algorithm>
 
 #include "lib/election/core_internal.h"
@@ -29,17 +30,32 @@ bool StoppedCleanly(const State& s, const Name& name) {
 // at once; after a shutdown or a fence it does not.
 bool ExpectedUnfrozen(const Context& c, const Member& m) {
   const Record& r = *c.s.view;
+  const bool stays = m.name != r.holder_name || (r.pending && r.pending->id != kShutdownRequest);
   const Peer* p = FindPeer(c.s, m.name);
-  if (p == nullptr || !PeerFresh(c.s, *p, c.now) || p->report.empty) return false;
-  if (!r.HasVoter(m.name) && p->report.position.lineage != r.epoch) return false;
+  // This agent has just started. A member that is down leaves the sync set as usual.
+  if (p == nullptr) return stays && (r.HasVoter(m.name) || m.name == r.holder_name);
+  const PeerReport& report = p->report;
+  if (!PeerFresh(c.s, *p, c.now) || report.empty) return false;
+  if (!r.HasVoter(m.name) && report.position.lineage != r.epoch) return false;
+  // After a crash it may have the first part of a record, which an older agent counts when it freezes.
+  if (report.position.offset > c.s.frozen_at.offset) return false;
   const Member* recorded = r.FindMember(m.name);
   if (recorded != nullptr && recorded->incarnation != m.incarnation) return true;  // it is starting
-  if (m.name == r.holder_name) return r.pending.has_value() && r.pending->id != kShutdownRequest;
-  return p->report.db_running;
+  return m.name == r.holder_name ? stays : report.db_running;
 }
 
 bool MayVote(const Record& r, const Member& m) {
   return m.name != r.holder_name && m.name != r.upgrade.held && !m.no_failover && !m.data_nonce.empty();
+}
+
+std::vector<Name> ShorterOrEqual(const State& s, const Record& r) {
+  std::vector<Name> names;
+  for (const Member& m : r.members) {
+    const FreezeAnswered* a = FrozenAnswer(s, m.name);
+    if (a != nullptr && a->position.lineage != 0 && a->position.offset <= s.frozen_at.offset && MayVote(r, m))
+      names.push_back(m.name);
+  }
+  return names;
 }
 
 // Returns false if the term must begin without voters. `complete` of them have every earlier write.
@@ -70,15 +86,16 @@ bool HasEarlierWrites(const Record& r, const Position& p) {
   return r.start && p.lineage >= r.start->former_base && p.lineage <= r.epoch && p.offset >= r.start->offset;
 }
 
-// A former voter's answer takes about as long as the own freeze, and shows older agents that it may take over.
-MonoTime VotersAwaitedUntil(const State& s, MonoTime now) {
-  const auto silent = [&](const Name& voter) {
-    const Peer* p = FindPeer(s, voter);
-    return p != nullptr && PeerFresh(s, *p, now) &&
+// A running standby's answer takes about as long as the own freeze.
+MonoTime StandbysAwaitedUntil(const State& s, MonoTime now) {
+  const auto awaited = [&](const Peer& p) {
+    const Name& name = p.report.name;
+    return PeerFresh(s, p, now) && p.report.db_running && name != s.view->holder_name &&
+           s.view->FindMember(name) != nullptr &&
            std::none_of(s.attempt.answers.begin(), s.attempt.answers.end(),
-                        [&](const FreezeAnswered& a) { return a.from == voter; });
+                        [&](const FreezeAnswered& a) { return a.from == name; });
   };
-  if (!Present(s) || std::none_of(s.view->voters.begin(), s.view->voters.end(), silent)) return {};
+  if (!Present(s) || !SyncMode(s) || std::none_of(s.peers.begin(), s.peers.end(), awaited)) return {};
   return s.attempt.started + s.set->retry / 2;
 }
 
@@ -105,6 +122,11 @@ void NameFrozenVoters(const Context& c, Record* r) {
     voters.push_back(m.name);
     const uint64_t end = frozen ? a->position.offset : stopped ? s.view->release.final.offset : 0;
     complete += end == mine.offset ? 1 : 0;
+  }
+  if (voters.empty()) {
+    // These may be on another branch, so the same length proves nothing: only what this term adds counts.
+    Begin(s, ShorterOrEqual(s, *r), 0, {.offset = mine.offset + 1, .former_base = former_base}, r);
+    return;
   }
   const Epoch base = r->base;
   if (!Begin(s, std::move(voters), complete, {.offset = mine.offset, .former_base = former_base}, r)) return;

@@ -60,7 +60,7 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
     MAINSTAY_RETURN_IF_ERROR(detacher_.Detach(deadline));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfStandby(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfDetachedStandby(deadline));
   if (!at.in_recovery) return absl::FailedPreconditionError("this database was promoted meanwhile");
   if (at.offset == 0) return absl::UnavailableError("the database does not report its receive position");
   wal_.Remember(at.offset, at.timeline);

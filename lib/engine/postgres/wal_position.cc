@@ -60,6 +60,20 @@ absl::StatusOr<Position> WalPosition::OfStandby(MonoTime deadline) {
   return out;
 }
 
+// The replication protocol splits a record between messages, but only at a page boundary.
+absl::StatusOr<Position> WalPosition::OfDetachedStandby(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(Position at, OfStandby(deadline));
+  constexpr uint64_t kSmallestPage = 1024;
+  if (!at.in_recovery || at.to_replay == 0 || at.offset % kSmallestPage != 0) return at;
+  const uint64_t replayed = at.offset - at.to_replay;
+  MAINSTAY_ASSIGN_OR_RETURN(const WalEnd end, FindWalEnd(dir_.In("pg_wal"), replayed, [&] {
+                              return canceller_.Sleep(Duration(0), deadline);
+                            }));
+  at.offset = end.offset;
+  at.to_replay = end.offset - replayed;
+  return at;
+}
+
 absl::StatusOr<Position> WalPosition::OfPrimary(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
                             control_.Sql("SELECT pg_catalog.pg_current_wal_flush_lsn(), "

@@ -35,6 +35,8 @@ class WalPosition {
   absl::StatusOr<Position> OfPrimary(MonoTime deadline);
   // Unavailable: not proven yet; ask again.
   absl::StatusOr<Position> OfStandby(MonoTime deadline);
+  // The same once the stream has ended, but the end of the last whole record: a promotion branches off there.
+  absl::StatusOr<Position> OfDetachedStandby(MonoTime deadline);
   absl::StatusOr<Position> OnDisk(const ControlData& control, MonoTime deadline);
   absl::StatusOr<LogEnd> EndOfStopped(MonoTime deadline);
   absl::StatusOr<uint32_t> TimelineAt(uint64_t offset, MonoTime deadline);

@@ -55,6 +55,24 @@ TEST(LogEnd, WhatIsOnDiskCountsBeforeItIsReplayed) {
   EXPECT_EQ(b.Sql("SELECT count(*) FROM t"), "20000");
 }
 
+// The primary flushes whole pages of an open transaction. The new timeline begins before the torn record, so a
+// position inside it would outrank commits of the next primary.
+TEST(LogEnd, IsNotInsideARecord) {
+  Cluster c;
+  c.Open(1);
+  Node &a = c[0], &b = c[1];
+  a.Sql("INSERT INTO t VALUES (1)");
+  b.CatchUp(a);
+  a.Sql("SELECT pg_logical_emit_message(false, 'test', repeat('x', 100000))");
+  b.SqlUntil("SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() BETWEEN 80000 AND 100000", "t");
+  KillDatabase(a);
+  const auto frozen = b.engine->Freeze(c.MemoryOf(2), In(seconds(20)));
+  ASSERT_TRUE(frozen.ok()) << frozen.status() << b.LogTail();
+  ASSERT_EQ(b.Sql("SELECT pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()"), "t") << "no record is torn";
+  EXPECT_EQ(std::to_string(frozen->offset), b.Sql("SELECT pg_last_wal_replay_lsn() - '0/0'"));
+  EXPECT_EQ(frozen->to_replay, 0U);
+}
+
 // The server's own word, once it has come to its end, is the same to the byte.
 TEST(LogEnd, IsWhereReplayEnds) {
   Cluster c;

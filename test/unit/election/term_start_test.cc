@@ -89,6 +89,30 @@ TEST(TermStart, ThePrimaryThatHandedOverIsAStandbyUnlessItShutsDown) {
   EXPECT_THAT(Acquired(AfterHandover("shutdown"), Frozen(1000)).voters, ElementsAre("c"));
 }
 
+TEST(TermStart, AMemberOfAnUnknownBranchVotesOnlyWithWhatTheTermAdds) {
+  State s = AfterHandover("shutdown");
+  FreezeAnswered other = Frozen(1000);
+  other.position.lineage = 3;
+  const Record r = Acquired(s, other);
+  EXPECT_THAT(r.voters, ElementsAre("c"));
+  EXPECT_EQ(r.start, (TermStart{1001, 4, false}));
+}
+
+// b opened alone under epoch 4, and no later write reached the lock. A longer log of epoch 2 lacks b's commits.
+TEST(TermStart, AReleaseSaysWhoseLogItEnds) {
+  State s = MakePrimary(kGuarded, std::nullopt);
+  Edit(&s, [](Record& r) { r.base = 2; });
+  s.phase = Phase::kReleasing;
+  s.open_epoch = 0;
+  s.db.state = DbState::kStopped;
+  s.db.writable = false;
+  s.demotion.emplace().log_end = Position{4, 600, 2};
+  const Result result = Step(s, Tick{}, kNow);
+  ASSERT_NE(Written(result), nullptr);
+  EXPECT_TRUE(Written(result)->release.complete);
+  EXPECT_EQ(Written(result)->base, 4);
+}
+
 // a took over at 2000 under epoch 5 with b as its voter. c was the primary before.
 State InYoungTerm(uint64_t offset) {
   State s = AfterCrash(kGuarded);
