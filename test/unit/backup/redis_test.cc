@@ -319,6 +319,12 @@ TEST(RedisLayout, AChangedDigitIsNoticed) {
   EXPECT_TRUE(absl::IsDataLoss(ParseOrigin(text).status()));
 }
 
+TEST(RedisLayout, ASnapshotOfAnEarlierReleaseHasNoSettings) {
+  OrderedJson json = OrderedJson::parse(ToJson(Snapshot{.stream = {.parts = 1}}));
+  for (const char* field : {"settings", "described", "checksum"}) ASSERT_EQ(json.erase(field), 1U);
+  EXPECT_THAT(ParseSnapshot(WithChecksum(json)).value().settings, testing::IsEmpty());
+}
+
 TEST(RedisLayout, WhichServerLoadsWhat) {
   EXPECT_TRUE(CheckCanLoad(Kind(true, "9.0.1"), {Kind(false, "7.2.4")}).ok());
   EXPECT_FALSE(CheckCanLoad(Kind(true, "9.0.1"), {Kind(false, "7.2.4"), Kind(false, "7.4.0")}).ok());
