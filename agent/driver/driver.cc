@@ -9,6 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
 #include "lib/election/invariants.h"
+#include "lib/election/site_token.h"
 
 namespace mainstay::agent {
 
@@ -197,6 +198,8 @@ void Driver::Take(const Event& event) {
     members_ = state_.view->members;
     parts_.engine->Members(members_);
   }
+  if (std::holds_alternative<election::DbReport>(event) && election::ExpectsClaim(state_, now))
+    engine_.ProbeIn(milliseconds(40));
   Execute(std::move(result.actions));
   const bool given_up = state_.store.id != 0 && state_.store.purpose == election::Purpose::kRelease;
   if (led && !state_.lead && !given_up) journal_.LockLost(state_);

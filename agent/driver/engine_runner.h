@@ -79,6 +79,7 @@ class EngineRunner {
     AddTask(EngineTask::kFindRestored, prepared_by, deadline, std::move(done));
   }
   void ProbeNow();
+  void ProbeIn(Duration wait);  // instead of at the next interval
 
   // From the fence.
   void OnExit(const DatabaseExit& exit);
@@ -126,7 +127,6 @@ class EngineRunner {
   void KeepCancelling();
   void KillViaShim();
   void BoundWait(const election::EngineRequest& op);
-  void ProbeIn(Duration wait);
   void TickProbe();
   void EvaluateProbe(election::DbReport report, MonoTime ended);
   static bool ExpectsExit(const Job& job);

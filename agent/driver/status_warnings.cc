@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "agent/runtime/base/setting_origin.h"
 #include "lib/election/core.h"
+#include "lib/election/site_token.h"
 
 namespace mainstay::agent {
 
@@ -97,7 +98,7 @@ std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime 
 }
 
 // Only the holder says these, since only it streams from the source or accepts writes beside it.
-void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* v) {
+void AddSourceWarnings(const State& s, const ViewExtras& extras, MonoTime now, rpc::StatusView* v) {
   using election::SourceState;
   if (!v->source || s.phase != election::Phase::kPrimary) return;
   const election::Site& site = SiteOf(s);
@@ -118,10 +119,8 @@ void AddSourceWarnings(const State& s, const ViewExtras& extras, rpc::StatusView
                   "). If it is gone for good, remove the section source.");
   } else if (!site.following && s.db.writable && !source.archive && !source.problem.empty()) {
     rpc::Warn(v, Topic::kOther, "There is no way back now: " + source.problem + ".");
-  } else if (site.following && source.site.successor == site.id && source.site.turn > site.turn) {
-    rpc::Warn(v, Topic::kWrites,
-              "No site accepts writes: the source has handed over. Run `mainstay promote` here, or `mainstay "
-              "demote` to hand back.");
+  } else if (std::string advice = election::HandoverAdvice(s, now); !advice.empty()) {
+    rpc::Warn(v, Topic::kWrites, std::move(advice));
   } else if (v->source->handed_over && source.state != SourceState::kWritable) {
     rpc::Warn(
         v, Topic::kWrites,
@@ -174,7 +173,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn(Topic::kMember,
          "A database operation of this agent hangs: check the database's log and its file system.");
   AddLockWarnings(s, extras, v);
-  AddSourceWarnings(s, extras, v);
+  AddSourceWarnings(s, extras, now, v);
   const bool bootstraps = BootstrapUnfinished(s);  // there is nothing to follow yet
   if (bootstraps && s.lead && !details.activity.empty())
     warn(Topic::kWrites, "There is no cluster yet: this member creates it (" + details.activity + ").");

@@ -42,6 +42,7 @@ MonoTime Wake(const State& s, MonoTime now) {
     Earliest(now, GiveUpAt(s), &wake);
     if (s.probation) Earliest(now, s.probation->until, &wake);
     if (s.standby_leader) Earliest(now, s.standby_leader->next_attempt, &wake);
+    if (s.admin && s.admin->claiming) Earliest(now, s.admin->claiming->next_ask, &wake);
     return wake;
   }
   Earliest(now, s.promised_until, &wake);
@@ -98,6 +99,8 @@ PeerReport Describe(const State& s, MonoTime now) {
   p.self.incarnation = s.set->identity;
   p.self.data_nonce = s.db.data_nonce;
   p.record_epoch = Present(s) ? s.view->epoch : s.memory.record_epoch;
+  // A bootstrap relies on this member to remember it (FirstEpochUnsafe).
+  if (s.set->database && s.saved.max_epoch == 0 && s.memory.cluster_id.empty()) p.record_epoch = 0;
   // The lowest epoch that this member would follow. One more if it promised the record's epoch to another
   // member than the holder.
   const bool other = Present(s) && !s.memory.promised_to.empty() && s.view->epoch == s.memory.promised &&

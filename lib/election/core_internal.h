@@ -53,8 +53,10 @@ bool PeerFresh(const State& s, const Peer& p, MonoTime now);
 bool OnLineage(const State& s, const Position& p);  // rule S6: on the recorded term's own log
 bool NoDataToKeep(const State& s);                  // the local data hold no acknowledged write
 Epoch LostEpoch(const State& s);                    // for a recreated record, whose last epoch may be unknown
-bool FencePersisted(const State& s);                // durable, so that it may be acted on
-bool Chosen(const State& s);                        // the lock was handed over to this member
+bool EpochsSkipped(const State& s);   // without a sync set: a later epoch is known than the record's next
+Epoch NextEpoch(const State& s);      // for the holder's next term
+bool FencePersisted(const State& s);  // durable, so that it may be acted on
+bool Chosen(const State& s);          // the lock was handed over to this member
 MonoTime StreamAt(const State& s);
 Duration LeaseWait(const State& s);  // L: the longer of the own and the record's
 size_t FailedOpenings(const State& s, const Name& name);
@@ -157,12 +159,11 @@ void AskToFreeze(Context& c, const Name& name);
 void StartAttempt(Context& c, Cause cause);
 Record AcquiredRecord(const Context& c);
 
-// ---- an outside source (source_proof.cc, rows_source.cc, rows_standby_leader.cc), rules X1-X3 ----
+// ---- an outside source (source_proof.cc, rows_source.cc, rows_standby_leader.cc), rules X1-X4 ----
 
 // Why the pending request must be refused; "" if it may go on.
 std::string RefusePromotion(const State& s, const SourceFindings& f);
 std::string RefuseDemotion(const Context& c, const SourceFindings& f);
-bool TokenIsForUs(const Site& own, const SourceReport& source);
 std::string LastWrite(const SourceFindings& f);
 Site FirstSite(const State& s);  // of a cluster that begins as a follower, under the attempt's epoch
 Site ShownSite(const State& s);
@@ -184,6 +185,8 @@ void NoteTakenData(const State& s, Record* acquired);
 // The pending durability request is in the record, so any primary will apply it.
 bool DurabilityRecorded(const State& s);
 bool Dead(const State& s);  // the local database is known to be down
+// The epoch of a record without a cluster may not be used yet: a later bootstrap could issue it again.
+bool FirstEpochUnsafe(const State& s);
 bool MayBeOpen(const State& s);
 bool MayWrite(const Context& c);  // a write to the lock is allowed now (R2)
 bool PassedRecentProbe(

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "lib/election/core_internal.h"
+#include "lib/election/site_token.h"
 
 namespace mainstay::election {
 
@@ -100,6 +101,7 @@ Record NewTerm(Context& c, Epoch epoch) {
 
 void Write(Context& c, Record next, Purpose purpose) {
   State& s = c.s;
+  if (purpose == Purpose::kAcquire) WithdrawDoubtfulOffer(s, c.now, &next.site);  // X4
   if (s.view != nullptr) {
     const Record& v = *s.view;
     if (next.voters != v.voters || next.freeze != v.freeze || next.durability != v.durability)
@@ -167,7 +169,7 @@ void Grant(Context& c, MonoTime sent_at) {
   // The permission counts from before the request was sent, never from the answer.
   const MonoTime from = InjectedBug(Bug::kRespTime) ? c.now : sent_at;
   s.permit_until = std::max(s.permit_until, from + c.set().validity);
-  if (!s.lead) return;
+  if (!s.lead || FirstEpochUnsafe(s)) return;
   if (s.permit_until > s.fence_asked) {
     s.fence_asked = s.permit_until;
     c.out.push_back(ArmFence{s.permit_until, s.view->epoch});

@@ -1,6 +1,7 @@
 // Read-only questions about the state that the rows share: is the lease valid, when does it expire.
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 
 #include "lib/election/core_internal.h"
 
@@ -72,16 +73,47 @@ bool OnLineage(const State& s, const Position& p) {
 
 bool NoDataToKeep(const State& s) { return s.db_known && EngineIdle(s) && (s.db.empty || s.db.unopened); }
 
+constexpr Epoch kEpochBlock = 256;
+
+// By a hash of the name, so that it does not depend on the list of members. Of two that are too close, the later
+// name moves on, since a member's successors count up from its epoch.
+static Epoch OffsetInBlock(const State& s) {
+  constexpr Epoch kGap = 8;
+  std::vector<Epoch> taken;
+  const auto offset_of = [&taken](const Name& name) {
+    uint32_t hash = 2166136261u;  // FNV-1a
+    for (const char ch : name) hash = (hash ^ static_cast<uint8_t>(ch)) * 16777619u;
+    Epoch offset = hash % kEpochBlock;
+    const auto near = [&offset](Epoch other) {
+      const Epoch distance = std::abs(offset - other);
+      return std::min(distance, kEpochBlock - distance) < kGap;
+    };
+    for (Epoch tries = 0; tries < kEpochBlock && std::any_of(taken.begin(), taken.end(), near); tries++)
+      offset = (offset + 1) % kEpochBlock;
+    return offset;
+  };
+  for (const Name& name : s.memory.known)
+    if (name < s.set->self.name) taken.push_back(offset_of(name));
+  return offset_of(s.set->self.name);
+}
+
 // With a sync set, a lost record is recreated only after every known member was asked, and each promises an
 // epoch only once. Without one, an unreachable member may have used an epoch whose record was deleted before
 // this member read it. So members skip to the next block of epochs, and each has its own offset in the block,
 // so that no two issue the same epoch.
 Epoch LostEpoch(const State& s) {
   if (SyncMode(s) && s.set->database) return s.memory.max_epoch + 1;
-  constexpr Epoch kBlock = 256;
-  uint32_t place = 2166136261u;  // FNV-1a
-  for (const char ch : s.set->self.name) place = (place ^ static_cast<uint8_t>(ch)) * 16777619u;
-  return (s.memory.max_epoch / kBlock + 1) * kBlock + place % kBlock;
+  return (s.memory.max_epoch / kEpochBlock + 1) * kEpochBlock + OffsetInBlock(s);
+}
+
+// The compare-and-swap gives the epoch after the record's to one member only. Of a higher one it says nothing:
+// this record may come from a late create, and the record of that epoch may have been deleted.
+bool EpochsSkipped(const State& s) {
+  return s.view != nullptr && s.memory.max_epoch > s.view->epoch + 1 && !(SyncMode(s) && s.set->database);
+}
+
+Epoch NextEpoch(const State& s) {
+  return EpochsSkipped(s) ? LostEpoch(s) : std::max(s.view->epoch, s.memory.max_epoch) + 1;
 }
 
 MonoTime StreamAt(const State& s) { return s.db.stream_at; }

@@ -54,6 +54,7 @@ enum class Bug : uint8_t {
   kEarlyToken,  // the token is shown before every member has stored the demotion
   kTokenTwice,  // a token counts whatever its turn
   kAnyEnd,      // a member takes over without the end of the log that was handed over
+  kAnyGrantee,  // a granted token counts for every incarnation
   // In a major upgrade:
   kEarlySwap,    // the upgraded data are put in place as soon as the write that names them is sent
   kFormerLeads,  // a member with the whole former log takes over as if nothing had been written since

@@ -1,4 +1,5 @@
-// Bootstrap: which member creates the cluster when none has data (rows replica.found, replica.begin-anew).
+// Bootstrap: which member creates the cluster when none has data (rows replica.found, replica.begin-anew,
+// open.remember).
 #include <algorithm>
 
 #include "lib/election/rows_internal.h"
@@ -73,6 +74,34 @@ void ActBootstrapRecord(Context& c) {
   r.site = c.set().has_source ? FirstSite(s) : Site{};
   r.durability = r.site.following ? Durability::kAsync : WantedDurability(s);
   Acquire(c, std::move(r), /*in_place=*/true);
+}
+
+// A later bootstrap needs the reports of all members, or of a majority that knows no epoch. So it meets this one
+// if this member has stored it, and half of the members have stored any.
+bool FirstEpochUnsafe(const State& s) {
+  if (!s.set->database || !s.view->cluster_id.empty()) return false;
+  std::vector<Name> members = s.set->expected;
+  Insert(&members, s.set->self.name);
+  const size_t others = std::count_if(s.peers.begin(), s.peers.end(), [&](const Peer& p) {
+    return p.report.record_epoch > 0 && Contains(members, p.report.name);
+  });
+  return s.saved.record_epoch < s.view->epoch || (others + 1) * 2 < members.size();
+}
+
+bool FirstEpochToSave(const Context& c) {
+  const State& s = c.s;
+  if (!c.set().database || s.view == nullptr || !s.view->cluster_id.empty()) return false;
+  return s.saved.record_epoch < s.memory.record_epoch && EngineIdle(s) && c.now >= s.engine_retry &&
+         !(s.opening && s.opening->failure);
+}
+
+void ActSaveFirstEpoch(Context& c) {
+  constexpr int kMostFailures = 3;
+  if (c.s.phase == Phase::kOpening && c.s.engine_failures >= kMostFailures) {
+    c.s.opening->failure = "the election's state file cannot be written; check the data volume";
+    return;
+  }
+  ActSave(c);
 }
 
 // The data were in memory only, and every recorded member reports that it has none. They cannot come back, so

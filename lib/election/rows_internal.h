@@ -129,6 +129,7 @@ void ActStopHeld(Context& c);
 // rows_source.cc
 bool Demoting(const State& s);  // `mainstay demote` was accepted and has no answer yet
 bool EngineFree(const State& s);
+std::string NewSiteId(const State& s, const std::string& former);
 void IntendSite(Context& c, Site site);
 bool SiteTermDue(const Context& c);
 void ActSiteTerm(Context& c);
@@ -136,6 +137,10 @@ bool SiteRecorded(const Context& c);
 void ActSiteRecorded(Context& c);
 bool SourceToAsk(const Context& c);
 void ActAskSource(Context& c);
+bool ClaimDue(const Context& c);
+void ActClaim(Context& c);
+bool GrantAwaited(const Context& c);
+void ActAwaitGrant(Context& c);
 bool MoveRefused(const Context& c);
 void ActRefuseMove(Context& c);
 bool PromoteAsked(const Context& c);
@@ -162,6 +167,8 @@ bool WritableFollower(const Context& c);
 void ActWritableFollower(Context& c);
 bool TurnPassed(const Context& c);
 void ActNoteTurn(Context& c);
+bool GrantDue(const Context& c);
+void ActGrant(Context& c);
 bool RejoinDue(const Context& c);
 void ActRejoinSource(Context& c);
 bool ShowDue(const Context& c);
@@ -230,6 +237,8 @@ void ActUnfence(Context& c);
 // rows_bootstrap.cc
 bool BootstrapDue(const Context& c);
 void ActBootstrapRecord(Context& c);
+bool FirstEpochToSave(const Context& c);
+void ActSaveFirstEpoch(Context& c);
 bool AllDataLost(const Context& c);
 void ActBootstrapAgain(Context& c);
 

@@ -68,8 +68,7 @@ void ActResume(Context& c) {
                        s.view->epoch == s.memory.held;
   Record r = NextRecord(c);
   // A continuing term keeps its epoch; a lapsed one gets a new epoch with the same data.
-  if (!running && s.view->epoch != s.writes.unresolved_epoch)
-    r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
+  if (!running && s.view->epoch != s.writes.unresolved_epoch) r.epoch = NextEpoch(s);
   c.facts = running ? "the database still runs under the fence" : "epoch " + std::to_string(r.epoch);
   Acquire(c, std::move(r), /*in_place=*/s.memory.lineage >= s.view->base);
 }
@@ -84,7 +83,7 @@ void ActUnconfirmedOwnRecord(Context& c) {
   State& s = c.s;
   s.probation.emplace();
   Record r = NextRecord(c);
-  r.epoch = std::max(s.view->epoch, s.memory.max_epoch) + 1;
+  r.epoch = NextEpoch(s);
   Acquire(c, std::move(r), /*in_place=*/s.memory.lineage >= s.view->base);
 }
 

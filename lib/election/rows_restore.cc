@@ -38,9 +38,7 @@ static bool TermIsNew(const State& s) {
 
 bool RestoreNewTerm(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && !TermIsNew(c.s); }
 
-void ActRestoreNewTerm(Context& c) {
-  Write(c, NewTerm(c, std::max(c.s.view->epoch, c.s.memory.max_epoch) + 1), Purpose::kAcquire);
-}
+void ActRestoreNewTerm(Context& c) { Write(c, NewTerm(c, NextEpoch(c.s)), Purpose::kAcquire); }
 
 bool RestoreOpens(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && TermIsNew(c.s); }
 

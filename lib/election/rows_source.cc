@@ -1,5 +1,5 @@
 // Promotion and demotion of a cluster beside an outside source (rows promote.*, demote.*, some of source.*;
-// rules X1-X3: docs/ARCHITECTURE.md).
+// rules X1-X4: docs/ARCHITECTURE.md).
 //
 // Every change of Record::site takes the same steps: a row puts it into State::next_site, source.term records it
 // under a new epoch, and only then the database changes its role.
@@ -9,9 +9,14 @@
 #include "lib/base/strings.h"
 #include "lib/election/injected_bug.h"
 #include "lib/election/rows_internal.h"
+#include "lib/election/site_token.h"
+#include "lib/election/successor_text.h"
 
 namespace mainstay::election {
 namespace {
+
+// How long a claim waits for its grant. Between archives, each way takes a note that is stored and polled.
+constexpr Duration kGrantTimeout = std::chrono::seconds(10), kArchiveGrantTimeout = std::chrono::seconds(25);
 
 bool AsksToMove(const State& s) {
   return s.admin && (s.admin->kind == AdminKind::kPromote || s.admin->kind == AdminKind::kDemote);
@@ -23,26 +28,52 @@ bool Leaving(const State& s) { return s.shutdown || s.memory.fenced; }
 
 bool Judged(const State& s) { return AsksToMove(s) && s.admin->findings && !s.admin->begun && !s.next_site; }
 
-std::string Refusal(const Context& c) {
+std::string RefusalByFindings(const Context& c) {
   const SourceFindings& f = *c.s.admin->findings;
   return Promotes(c.s) ? RefusePromotion(c.s, f) : RefuseDemotion(c, f);
+}
+
+// Handing a token back uses it up too. A promotion without proof uses none.
+bool NeedsGrant(const State& s) {
+  return TokenOf(s, s.admin->findings->source) == Token::kOffered && !(Promotes(s) && s.admin->force);
+}
+
+std::string Refusal(const Context& c) {
+  std::string refusal = RefusalByFindings(c);
+  if (!refusal.empty() || c.s.admin->dry_run || !NeedsGrant(c.s)) return refusal;
+  return "the source has not granted its handover to this cluster, and does so only for the site that it "
+         "names as its own source. See `mainstay status` there, and try again. If it cannot grant, and no "
+         "copy of this cluster accepts writes, run `mainstay promote --accept-loss`";
 }
 
 bool Recorded(const State& s) {
   return s.next_site && s.next_site->since != 0 && s.view->site.since == s.next_site->since;
 }
 
-std::string NewSiteId(const State& s) {
-  return absl::StrCat(absl::Hex(Fnv1a64(s.set->identity, Fnv1a64(s.set->cluster)), absl::kZeroPad16));
-}
-
 }  // namespace
 
-Site FirstSite(const State& s) { return {.id = NewSiteId(s), .since = s.attempt.epoch, .following = true}; }
+std::string NewSiteId(const State& s, const std::string& former) {
+  const uint64_t hash = Fnv1a64(s.set->identity, Fnv1a64(s.set->cluster + former));
+  return absl::StrCat(absl::Hex(hash, absl::kZeroPad16));
+}
+
+Site FirstSite(const State& s) {
+  return {.id = NewSiteId(s, ""), .since = s.attempt.epoch, .following = true};
+}
 
 Site ShownSite(const State& s) {
   Site site = s.view != nullptr ? s.view->site : s.memory.site;
-  if (!site.confirmed && !InjectedBug(Bug::kEarlyToken)) site.successor.clear();  // X1
+  if (!site.confirmed && !InjectedBug(Bug::kEarlyToken)) {  // X1
+    if (Granted(site)) {
+      site.grantee->clear();  // the offer was confirmed before
+    } else {
+      site.successor.clear();
+      site.grantee.reset();
+    }
+  }
+  if (!site.following) return site;
+  site.claim.emplace();
+  if (s.admin && s.admin->claiming && !s.admin->begun) site.claim = {s.admin->claiming->turn, ClaimNonce(s)};
   return site;
 }
 
@@ -54,7 +85,7 @@ bool EngineFree(const State& s) {
 }
 
 void IntendSite(Context& c, Site site) {
-  if (site.id.empty()) site.id = NewSiteId(c.s);
+  if (site.id.empty()) site.id = NewSiteId(c.s, "");
   site.since = 0;
   c.s.next_site = std::move(site);
 }
@@ -82,12 +113,15 @@ void ActSiteTerm(Context& c) {
   State& s = c.s;
   Site& site = *s.next_site;
   if (s.handover && s.demotion->log_end) site.end = s.demotion->log_end->offset;
-  site.since = site.following ? std::max(s.view->epoch, s.memory.max_epoch) + 1 : s.saved.promised;
+  site.since = site.following ? NextEpoch(s) : s.saved.promised;
   Record r = NewTerm(c, site.since);
   r.site = site;
   r.durability = site.following ? Durability::kAsync : WantedDurability(s);
   NameStreamingVoters(c, site.end, &r);
   c.facts += site.following ? ", following" : ", accepting writes";
+  if (const std::string& id = s.view->site.id; !id.empty() && id != site.id)
+    absl::StrAppend(&c.facts, " as site ", site.id,
+                    ", since a copy of this cluster or its original follows as ", id);
   Write(c, std::move(r), Purpose::kAcquire);
 }
 
@@ -106,8 +140,11 @@ void ActSiteRecorded(Context& c) {
 
 bool SourceToAsk(const Context& c) {
   const State& s = c.s;
-  return AsksToMove(s) && !s.admin->findings && !s.next_site && EngineFree(s) &&
-         s.db.state == DbState::kRunning;
+  if (!AsksToMove(s) || s.admin->findings || s.next_site || !EngineFree(s) || s.db.state != DbState::kRunning)
+    return false;
+  const auto& claiming = s.admin->claiming;
+  return !claiming ||
+         (c.now >= claiming->next_ask && s.standby_leader && s.standby_leader->shown == ShownSite(s));
 }
 
 void ActAskSource(Context& c) {
@@ -120,15 +157,50 @@ void ActAskSource(Context& c) {
   c.s.admin->ask = c.s.engine.id;
 }
 
+bool ClaimDue(const Context& c) {
+  const State& s = c.s;
+  if (!Judged(s) || s.admin->dry_run || !NeedsGrant(s)) return false;
+  const auto& claiming = s.admin->claiming;
+  return (!claiming || claiming->turn != s.admin->findings->source.site.turn) && RefusalByFindings(c).empty();
+}
+
+void ActClaim(Context& c) {
+  PendingAdmin& admin = *c.s.admin;
+  admin.claiming = {.turn = admin.findings->source.site.turn, .since = c.now};
+  c.facts = absl::StrCat("turn ", admin.claiming->turn);
+  ActAwaitGrant(c);
+}
+
+// Also while the source's standby leader does not answer: it may be recording the grant.
+bool GrantAwaited(const Context& c) {
+  const State& s = c.s;
+  if (!Judged(s) || !s.admin->claiming) return false;
+  const SourceReport& source = s.admin->findings->source;
+  if (c.now >= s.admin->claiming->since + (source.archive ? kArchiveGrantTimeout : kGrantTimeout))
+    return false;
+  return NeedsGrant(s) || source.site.id.empty();
+}
+
+void ActAwaitGrant(Context& c) {
+  using std::chrono::milliseconds;
+  PendingAdmin& admin = *c.s.admin;
+  const milliseconds least(admin.findings->source.archive ? 500 : 25);
+  admin.claiming->next_ask =
+      c.now + std::clamp<Duration>((c.now - admin.claiming->since) / 8, least, milliseconds(1000));
+  admin.findings.reset();
+}
+
 bool MoveRefused(const Context& c) { return Judged(c.s) && (c.s.admin->dry_run || !Refusal(c).empty()); }
 
 void ActRefuseMove(Context& c) {
   const std::string refusal = Refusal(c);
   c.facts = refusal.empty() ? "a dry run" : refusal;
   if (!refusal.empty()) return FinishAdminRequest(c, AdminStatus::kRefused, refusal);
+  const char* const unless = NeedsGrant(c.s) ? ", if the source grants it the handover" : "";
   FinishAdminRequest(c, AdminStatus::kDone,
-                     Promotes(c.s) ? "the cluster could be promoted now; " + LastWrite(*c.s.admin->findings)
-                                   : "the cluster could be demoted now");
+                     Promotes(c.s) ? absl::StrCat("the cluster could be promoted now", unless, "; ",
+                                                  LastWrite(*c.s.admin->findings))
+                                   : absl::StrCat("the cluster could be demoted now", unless));
 }
 
 bool PromoteAsked(const Context& c) { return Judged(c.s) && Promotes(c.s); }
@@ -138,7 +210,7 @@ void ActPromote(Context& c) {
   const SourceFindings& f = *s.admin->findings;
   const Site& own = s.view->site;
   // Without a token the turn must pass the source's, so that the source steps back when it returns.
-  const bool token = TokenIsForUs(own, f.source);
+  const bool token = TokenOf(s, f.source) == Token::kOurs;
   const int64_t turn = std::max(own.turn, f.source.site.turn) + (token ? 0 : 1);
   c.facts = absl::StrCat(s.admin->force ? "an administrator accepted a loss" : "the source has stopped",
                          "; the log ends at ", f.own_end, ", turn ", turn);
@@ -154,7 +226,7 @@ bool PromiseToSelfDue(const Context& c) {
 
 void ActPromiseToSelf(Context& c) {
   PersistentState& m = c.s.memory;
-  m.promised = m.max_epoch = std::max(c.s.view->epoch, m.max_epoch) + 1;
+  m.promised = m.max_epoch = NextEpoch(c.s);
   m.promised_to.clear();
   m.detached = true;
   StartEngine(c, EngineOp::kRemember, m.promised);
@@ -190,7 +262,7 @@ void ActDemote(Context& c) {
   const bool writable = source.state == SourceState::kWritable;
   s.admin->begun = true;
   s.admin->force = s.admin->force && writable;
-  if (own.following && !TokenIsForUs(own, source)) {
+  if (own.following && TokenOf(s, source) != Token::kOurs) {
     c.facts = "it follows already";
     if (s.standby_leader) s.standby_leader->next_attempt = c.now;
     return;
@@ -203,6 +275,7 @@ void ActDemote(Context& c) {
                  .successor = writable ? "" : source.site.id,
                  .end = s.admin->findings->own_end,
                  .superseded = writable});
+  if (!writable && source.site.claim) s.next_site->grantee.emplace();  // X4
   if (own.following) return;
   SetPhase(c, Phase::kHandover);
   StartEngine(c, EngineOp::kCheckpoint, s.view->epoch);
@@ -222,23 +295,11 @@ void ActDemotionUnclean(Context& c) {
                        "the database did not stop cleanly, so it opens again; see `mainstay logs`");
 }
 
-// The first recorded member that is not known to have stored the record's site; "" if all have.
-static Name Unaware(const State& s) {
-  const Epoch since = s.view->site.since;
-  for (const Member& m : s.view->members) {
-    const Peer* p = FindPeer(s, m.name);
-    const Epoch stored = m.name == s.set->self.name ? s.saved.site.since
-                         : p != nullptr             ? p->report.site_since.value_or(0)
-                                                    : 0;
-    if (stored < since) return m.name;
-  }
-  return "";
-}
-
+// A grant does not wait for a member that is down. That one has stored the demotion, so it cannot open.
 bool DemotionKnown(const Context& c) {
   const Site& site = c.s.view->site;
   return site.following && site.end != 0 && !site.confirmed && !site.superseded && !c.s.next_site &&
-         MayWrite(c) && Unaware(c.s).empty();
+         MayWrite(c) && UnawareMember(c.s, Granted(site) ? std::optional(c.now) : std::nullopt).empty();
 }
 
 void ActConfirmDemotion(Context& c) {
@@ -253,9 +314,9 @@ std::string DemotionWaitsFor(const State& s) {
   const Site& site = s.view->site;
   if (!site.following || !s.standby_leader || s.next_site) return "see `mainstay status`";
   if (s.admin->force) return s.db.source.streaming ? "" : "the cluster does not stream from the source yet";
-  if (site.end == 0 || site.superseded) return "";
+  if (site.end == 0 || site.superseded || Granted(site)) return "";
   if (!site.confirmed || s.standby_leader->shown != ShownSite(s)) {
-    const Name unaware = Unaware(s);
+    const Name unaware = UnawareMember(s);
     if (unaware.empty()) return "see `mainstay status`";
     return absl::StrCat("the cluster is closed, but ", unaware,
                         " has not confirmed that; bring it back, or run ", "`mainstay forget ", unaware, "`");

@@ -1,6 +1,7 @@
 #include "lib/election/site_json.h"
 
 #include "lib/base/result.h"
+#include "lib/election/successor_text.h"
 
 namespace mainstay::election {
 
@@ -11,7 +12,7 @@ void PutSite(const Site& site, OrderedJson* document) {
                          {"since", site.since},
                          {"following", site.following},
                          {"turn", site.turn},
-                         {"successor", site.successor},
+                         {"successor", SuccessorText(site)},
                          {"end", site.end},
                          {"confirmed", site.confirmed},
                          {"superseded", site.superseded}};
@@ -26,7 +27,8 @@ absl::StatusOr<Site> ReadSite(const JsonView& document) {
   MAINSTAY_ASSIGN_OR_RETURN(site.since, from.Int("since", 0, INT64_MAX));
   MAINSTAY_ASSIGN_OR_RETURN(site.following, from.Bool("following"));
   MAINSTAY_ASSIGN_OR_RETURN(site.turn, from.Int("turn", 0, kMaxTurn));
-  MAINSTAY_ASSIGN_OR_RETURN(site.successor, from.String("successor", kMaxIdBytes));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string successor, from.String("successor", kMaxIdBytes));
+  ParseSuccessorText(successor, &site);
   MAINSTAY_ASSIGN_OR_RETURN(site.end, from.Uint("end", UINT64_MAX));
   MAINSTAY_ASSIGN_OR_RETURN(site.confirmed, from.Bool("confirmed"));
   MAINSTAY_ASSIGN_OR_RETURN(site.superseded, from.Bool("superseded"));

@@ -1,17 +1,21 @@
-// Judges `mainstay promote` and `mainstay demote` by what the engine found out about the source (rules X1-X3:
+// Judges `mainstay promote` and `mainstay demote` by what the engine found out about the source (rules X1-X4:
 // docs/ARCHITECTURE.md). rows_source.cc acts on the verdicts.
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/wall_clock.h"
 #include "lib/election/core_internal.h"
-#include "lib/election/injected_bug.h"
+#include "lib/election/site_token.h"
 
 namespace mainstay::election {
 namespace {
 
 // A clean stop waits until the source has all log, and clients wait with it.
 constexpr uint64_t kMaxLagAtDemotion = uint64_t{64} << 20;
+
+constexpr char kGrantedToAnother[] =
+    "the source has granted its handover to a copy of this cluster, or to a standby leader here that was "
+    "restarted or replaced since; make sure that no copy accepts writes";
 
 std::string Lacks(const SourceFindings& f, uint64_t end) {
   return f.own_end < end
@@ -20,14 +24,29 @@ std::string Lacks(const SourceFindings& f, uint64_t end) {
              : "this cluster's log is not the same as the source's; see `mainstay status`";
 }
 
-std::string RefuseWithoutToken(const Site& own, const SourceFindings& f) {
+bool HasToken(const State& s, const SourceReport& source) {
+  const Token token = TokenOf(s, source);
+  return token == Token::kOffered || token == Token::kOurs;
+}
+
+// A token that is only offered passes here, and is claimed next.
+std::string RefuseWithoutToken(const State& s, const SourceFindings& f) {
   const Site& other = f.source.site;
   if (other.id.empty())
     return "only replicas of the source answer, so another of its members may accept writes";
-  if (other.successor.empty() || (other.turn <= own.turn && !InjectedBug(Bug::kTokenTwice)))
-    return "the source has not handed over; run `mainstay demote` there";
-  if (other.successor != own.id) return "the source has handed over to another site than this one";
-  return f.complete && f.own_end >= other.end ? "" : Lacks(f, std::max(other.end, f.source.offset));
+  switch (TokenOf(s, f.source)) {
+    case Token::kNone:
+      return "the source has not handed over; run `mainstay demote` there";
+    case Token::kOtherSite:
+      return "the source has handed over to another site than this one";
+    case Token::kTaken:
+      return kGrantedToAnother;
+    case Token::kOffered:
+      if (!other.claim) return kSourceCannotGrant;
+      [[fallthrough]];
+    default:
+      return f.complete && f.own_end >= other.end ? "" : Lacks(f, std::max(other.end, f.source.offset));
+  }
 }
 
 // A server that was started again may have taken writes after its shutdown checkpoint, so that record alone
@@ -47,7 +66,7 @@ std::string RefuseWithoutStop(const SourceFindings& f, bool said_stopped) {
 
 // An archive that cannot be read may have more, whatever the local log ends with.
 std::string RefuseByArchive(const State& s, const SourceFindings& f) {
-  if (f.source.state == SourceState::kClosed) return RefuseWithoutToken(s.view->site, f);
+  if (f.source.state == SourceState::kClosed) return RefuseWithoutToken(s, f);
   if (f.source.state != SourceState::kWritable)
     return "the source's archive cannot be read (" + f.source.problem + ")";
   if (!f.complete)
@@ -83,7 +102,7 @@ std::string RefuseWithoutProof(const State& s, const SourceFindings& f) {
         return RefuseWithoutStop(f, s.admin->source_stopped);
       return "the source does not answer (" + source.problem + ")";
     case SourceState::kClosed:
-      if (source.mainstay) return RefuseWithoutToken(s.view->site, f);
+      if (source.mainstay) return RefuseWithoutToken(s, f);
       return f.complete ? RefuseWithoutStop(f, s.admin->source_stopped) : Lacks(f, source.offset);
     default:
       return "the source runs but cannot be asked (" + source.problem + ")";
@@ -111,11 +130,6 @@ std::string LastWrite(const SourceFindings& f) {
                               : "the last write here is from " + FormatUtcSeconds(f.last_write_ms);
 }
 
-bool TokenIsForUs(const Site& own, const SourceReport& source) {
-  return source.state == SourceState::kClosed && !own.id.empty() && source.site.successor == own.id &&
-         source.site.turn > own.turn;
-}
-
 std::string RefusePromotion(const State& s, const SourceFindings& f) {
   if (f.closable && f.source.state == SourceState::kWritable)
     return s.admin->dry_run ? "" : "the lock's store does not answer, so the source was left open";
@@ -137,7 +151,9 @@ std::string RefuseDemotion(const Context& c, const SourceFindings& f) {
   const SourceReport& source = f.source;
   if (source.state != SourceState::kWritable && source.state != SourceState::kClosed)
     return "the source cannot be asked (" + source.problem + ")";
-  if (own.following && !TokenIsForUs(own, source)) return "";
+  if (TokenOf(c.s, source) == Token::kTaken)
+    return absl::StrCat(kGrantedToAnother, ", and run `mainstay promote --accept-loss` at one of the sites");
+  if (own.following && !HasToken(c.s, source)) return "";
   if (std::string unready = RefuseUnreadyMember(c); !unready.empty()) return unready;
   if (own.following) return f.complete ? "" : Lacks(f, source.offset);
   if (!f.obstacle.empty()) return f.obstacle;

@@ -124,6 +124,10 @@ const Row kRows[] = {
     // Programs that elect a leader and have no database (lib/lease/elector.h).
     {"open.bare", In(Phase::kOpening), "this member holds the lock and has no database",
      "The lock is ours: become the leader.", "primary", false, BareOpen, ActPrimary},
+    // A bootstrap has no freeze that stores its epoch. It may take hours, in which the others keep trying to follow.
+    {"open.remember", In(Phase::kReplica, Phase::kProbation, Phase::kOpening),
+     "the record has no cluster yet, and its epoch is not stored", "Save the epoch of the bootstrap.", "",
+     true, FirstEpochToSave, ActSaveFirstEpoch},
     // Once in a cluster's life.
     {"open.found", In(Phase::kOpening), "there are no data anywhere",
      "Create a new database cluster; it accepts no writes yet.", "", false, NeedsBootstrap, ActBootstrap},
@@ -211,6 +215,11 @@ const Row kRows[] = {
      "The cluster accepts writes.", "", true, PromoteDone, ActPromoteDone},
     {"source.ask", In(Phase::kPrimary), "an administrator asked to promote or demote the cluster",
      "Compare the source's log with the local one.", "", true, SourceToAsk, ActAskSource},
+    // A copy of this cluster has the same disks and the same record, so only the source can tell them apart (X4).
+    {"source.claim", In(Phase::kPrimary), "the source offers its token, and nothing else is lacking",
+     "Ask the source to grant its handover to this member alone.", "", false, ClaimDue, ActClaim},
+    {"source.await", In(Phase::kPrimary), "the source has not answered the claim yet",
+     "Ask the source again.", "", true, GrantAwaited, ActAwaitGrant},
     {"source.refuse", In(Phase::kPrimary),
      "the proof for a promotion or demotion is lacking, or it is a dry run", "The cluster keeps its role.",
      "", false, MoveRefused, ActRefuseMove},
@@ -259,12 +268,16 @@ const Row kRows[] = {
     // ---- The primary's daily work ----
     // Members that promised an epoch follow no holder of a lower one (Q1).
     {"primary.raise", In(Phase::kPrimary),
-     "a member promised a higher epoch to a takeover that was abandoned",
+     "a member promised a higher epoch to a takeover that was abandoned, or saw one in a record that is gone",
      "A takeover was begun and abandoned: raise the epoch so that its members may follow again.", "", false,
      RaiseNeeded, ActRaise},
     // So that a later promotion without proof gets a higher turn. A token that was used is withdrawn.
     {"source.turn", In(Phase::kPrimary), "the source accepts writes under a turn that the record lacks",
      "The other site accepts writes.", "", false, TurnPassed, ActNoteTurn},
+    // Once for each token. It is shown only after demote.confirm (X4).
+    {"source.grant", In(Phase::kPrimary), "the other site claims the token",
+     "The other site is being promoted: grant the handover to its standby leader alone.", "", false, GrantDue,
+     ActGrant},
     // Under a new term, since positions before and after cannot be compared (S6).
     {"source.rejoin", In(Phase::kPrimary),
      "the data cannot follow the source, and what it lacks may be discarded",

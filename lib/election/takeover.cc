@@ -217,7 +217,7 @@ void StartAttempt(Context& c, Cause cause) {
   Epoch epoch = std::max({recorded + 1, s.memory.record_epoch + 1, s.memory.max_epoch});
   const bool taken = !s.memory.promised_to.empty() && s.memory.promised_to != s.set->self.name;
   if (taken) epoch = s.memory.max_epoch + 1;
-  if (cause == Cause::kLost) epoch = LostEpoch(s);
+  if (cause == Cause::kLost || EpochsSkipped(s)) epoch = LostEpoch(s);
   s.attempt.epoch = epoch;
   s.take_hint = false;
   if (!c.set().database) return;

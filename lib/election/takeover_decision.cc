@@ -75,6 +75,10 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
             "the record is lost, so all known members must answer to rule out data loss; missing: " +
                 missing + " (" + DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
   if (const auto* member = Awaited(s, all, true, now); member != nullptr) return WaitFor(*member, all);
+  // A rewind was interrupted, and nobody else has data. A standby leader clones its source.
+  const auto unusable = [](const FreezeAnswered* a) { return a->position.offset == 0; };
+  if (s.memory.site.following && std::all_of(counted.begin(), counted.end(), unusable))
+    return {TakeoverDecision::kTake, s.set->self.name, "no member has usable data; " + DescribeAnswers(all)};
   return DecidePrior(s, all, counted, forced);
 }
 

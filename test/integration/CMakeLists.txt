@@ -31,6 +31,7 @@ mainstay_cluster_test(redis_backup 280 servers)
 mainstay_cluster_test(source 280 servers)
 mainstay_cluster_test(source_plain 900 long)
 mainstay_cluster_test(source_sites 900 long)
+mainstay_cluster_test(source_copies 900 long)
 mainstay_cluster_test(source_archive 1200 long)
 mainstay_cluster_test(source_patroni 600 long)
 # The same for Redis.

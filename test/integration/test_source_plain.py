@@ -41,6 +41,19 @@ class Beginning(SourceCase):
         wait_rows(site, 1)
         self.assertEqual(old.superuser("SELECT count(*) FROM pg_replication_slots"), "1")
 
+    def test_a_single_member_whose_rewind_was_interrupted_copies_again(self):
+        site, old = self.beside_plain(n=1)
+        m = site.start().wait_following()
+        for rows, lock_is_deleted in enumerate((False, True), 1):
+            m.kill_all()
+            with open(m.data_dir + ".mainstay.rewinding", "w", encoding="ascii"):
+                site.own(m.data_dir + ".mainstay.rewinding")
+            if lock_is_deleted:
+                os.unlink(os.path.join(site.lock_dir, "lock.json"))
+            insert(old, rows)
+            site.start().wait_following()
+            wait_rows(site, rows)
+
     def test_a_certificate_of_another_authority_is_refused(self):
         site, _ = self.beside_plain(n=1)
         site.overrides["source/ca"] = pki.Authority(os.path.join(site.scratch.path, "other"), "other").cert

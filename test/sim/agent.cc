@@ -240,11 +240,7 @@ void World::Execute(int m, election::Action& action) {
               std::make_shared<const Record>(std::move(update->record)),
               strtoull(update->if_version.c_str() + (update->if_version.empty() ? 0 : 1), nullptr, 10));
   } else if (auto* arm = std::get_if<election::ArmFence>(&action)) {
-    // A founder stores its epoch only after its restore. So the number may come again if the lock is destroyed
-    // and the power fails meanwhile, provided that it left no trace: no log, and no deadline in a shim.
-    const int8_t owner = Info(arm->epoch).owner;
-    const bool founds = plan_.restore_ms > 0 && n.state.view != nullptr && n.state.view->cluster_id.empty();
-    if (owner < 0 || (founds && Info(arm->epoch).branch == 0 && !nodes_[owner].shim.armed)) {
+    if (Info(arm->epoch).owner < 0) {
       Info(arm->epoch).owner = static_cast<int8_t>(m);
     } else if (Info(arm->epoch).owner != m && arm->epoch >= restored_) {
       Fail("epoch_twice", "epoch " + std::to_string(arm->epoch) + " was granted to " +

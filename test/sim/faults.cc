@@ -185,6 +185,9 @@ void World::Begin(const Fault& f, int m, int n) {
     case K::promote_force:
     case K::promote_stopped:
       return Move(election::AdminKind::kPromote, f.kind == K::promote_force, f.kind == K::promote_stopped);
+    case K::copy_site:
+    case K::switch_source:
+      return BeginCopy(f);
     case K::demote:
     case K::demote_force:
       return Move(election::AdminKind::kDemote, f.kind == K::demote_force);

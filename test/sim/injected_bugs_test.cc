@@ -70,6 +70,7 @@ const Case kCases[] = {
     {Bug::kEarlyToken, "moves"},
     {Bug::kTokenTwice, "moves"},
     {Bug::kAnyEnd, "lagging"},
+    {Bug::kAnyGrantee, "copies"},
     {Bug::kEarlySwap, "commits"},
     {Bug::kFormerLeads, "commits"},
     {Bug::kFormerAlone, "alone"},

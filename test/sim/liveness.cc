@@ -10,6 +10,7 @@ using election::Durability;
 // The faults are over: everything is put right, and the cluster gets a bounded time to be well.
 void World::HealAll() {
   live_phase_ = true;
+  KeepOneCopy();
   Trace(-1, "WORLD heals: all faults end");
   store_down_ = store_slow_ = net_bad_ = link_slow_ = 0;
   int64_t replay = 0;
@@ -137,8 +138,10 @@ bool World::MayGoOnWithout(uint32_t gone) const {
     if (member.no_failover || (plan_.no_failover >> n->index & 1) != 0) return false;
     const Database& d = n->db;
     const Epoch lineage = (n->agent_up ? n->state.memory : n->durable).lineage;
-    // (Volatile data of one that is being shut down are as good as gone.)
-    const bool stays = plan_.volatile_data == 0 || (d.running && !n->leaving);
+    // (Volatile data are as good as gone if their member is being shut down, or has not finished copying them.)
+    const EngineRun& e = n->engine;
+    const bool copies = e.active && e.op.op == election::EngineOp::kFollow && e.goal.branch == -1;
+    const bool stays = plan_.volatile_data == 0 || (d.running && !n->leaving && !copies);
     any = any || (!d.lost_end && stays && lineage >= r.base && lineage <= r.epoch && lineage > 0);
   }
   return any;

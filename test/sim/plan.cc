@@ -145,6 +145,7 @@ const char* BugName(election::Bug m) {
       "EarlyToken",
       "TokenTwice",
       "AnyEnd",
+      "AnyGrantee",
       "EarlySwap",
       "FormerLeads",
       "FormerAlone",

@@ -46,7 +46,8 @@ inline constexpr int kMainstaySource = 1, kForeignSource = 2;
                   X(forget) X(shutdown) X(add_member) X(tags) X(power_cut) X(disk_full) X(replay_held) \
                       X(restore_data) X(db_demote) X(cut_link) X(link_slow) X(promote) X(promote_force)      \
                           X(promote_stopped) X(demote) X(demote_force) X(source_stop) X(source_crash)        \
-                              X(source_fork) X(source_follows) X(upgrade) X(undo_upgrade) X(finish_upgrade) X(failover_held)
+                              X(source_fork) X(source_follows) X(upgrade) X(undo_upgrade) X(finish_upgrade) X(failover_held) \
+                                  X(copy_site) X(switch_source)
 
 enum class FaultKind : uint8_t {
 #define X(n) n,

@@ -161,6 +161,9 @@ void AddSites(std::vector<Profile>& p) {
   // The holder dies right after a promotion is recorded, and its replicas lag.
   add("lagging", kMainstaySource, 60, 15000, Plus(moves, {{K::node_death, 20, Moment::promote_begun}, {K::agent_crash, 8, Moment::promoting}, {K::isolate, 20, M::none, kOtherTarget, 3000, 12000, 10 << 16}}));
   p.back().durability = 1;
+  // The follower is copied, and the source is told of the copy or the original in turn.
+  add("copies", kMainstaySource, 50, 15000, Plus(moves, {{K::copy_site, 10, M::none, 0, 100, 20000}, {K::copy_site, 10, Moment::token_shown, 0, 100, 5000}, {K::switch_source, 15}, {K::switch_source, 10, Moment::token_shown},
+      {K::delete_lock, 5}, {K::restore_lock, 2}, {K::node_death, 8}, {K::power_cut, 3}, {K::crash_mid_step, 5}, {K::store_zombie, 4}, {K::switchover, 4}, {K::isolate, 4}}));
   add("foreign", kForeignSource, 20, 2000, Plus(Plus(Everything(), moves), {{K::promote_stopped, 15}, {K::promote_force, 5}, {K::demote_force, 10},
       {K::source_stop, 20}, {K::source_crash, 10}, {K::source_fork, 20}, {K::source_follows, 15}}));
 }

@@ -149,6 +149,7 @@ void Totals::Add(const Outcome& o) {
   given_back += o.stats.given_back;
   superseded += o.stats.superseded;
   rejoined += o.stats.rejoined;
+  contested += o.stats.contested;
   upgraded += o.stats.upgraded;
   linked += o.stats.linked;
   undone += o.stats.undone;

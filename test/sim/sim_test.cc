@@ -57,6 +57,18 @@ TEST(Simulation, TwoSites) {
   EXPECT_GT(totals.rejoined, 5U);
 }
 
+TEST(Simulation, CopiedSites) {
+  Totals totals;
+  for (uint64_t seed = 1; totals.steps < 400000; seed++) {
+    const Plan plan = MakePlan(seed, "copies");
+    const Outcome o = RunPlan(plan);
+    totals.Add(o);
+    ASSERT_EQ(o.violation.invariant, "") << Describe(plan, o);
+  }
+  EXPECT_GT(totals.proven, 20U);
+  EXPECT_GT(totals.contested, 5U);
+}
+
 TEST(Simulation, MajorUpgrades) {
   const char* const kProfiles[] = {"upgrades", "commits", "undos", "alone", "putback"};
   Totals totals;
@@ -131,6 +143,12 @@ TEST(Simulation, RealStorageOnceWentWrong) {
       {"records", 10355},  // the lock was recreated as a promotion ended: the term never got its base
       {"commits", 1049},   // the lock was recreated before an undo had opened, and then nobody could lead
       {"commits", 2230},   // the same after a resumption whose answer was lost
+      {"swarm", 140},  // a bootstrap had not stored its epoch when the power failed and the lock was deleted
+      {"delete2", 50084},     // the later primary had the lower epoch, and the other member never followed
+      {"late2", 7000135},     // a late create landed, and a candidate took an epoch that it had only heard of
+      {"post3", 7000161},     // the same
+      {"foreign", 7000648},   // a single member was half rewound when its lock was deleted
+      {"volatile", 7000264},  // the checker counted on a copy that was not complete
   };
   for (const auto& [profile, seed] : kSeeds) {
     const Plan plan = MakePlan(seed, profile);

@@ -1,6 +1,7 @@
 // What must hold between two sites, and what people do there. By the name that a violation prints:
 // - early_token (X1): A database shows a token only when every member has had the demotion on its disk
-// - two_sites (X2): Never can both sites acknowledge writes
+// - two_sites (X2, X4): Never can two sites acknowledge writes, copies included
+// - token_twice (X4): A site and its copy do not both use one token
 // - lost_in_move (X2, X3): A site that opens after the other has all that the other acknowledged last
 // - discarded (X3): A following site rewinds what it acknowledged itself only after `demote --accept-loss`, or
 //   if the other site has it
@@ -9,6 +10,8 @@
 // A flag of `promote` or `failover` suspends two_sites and lost_in_move until both sites are in order again.
 #include <algorithm>
 
+#include "lib/election/site_token.h"
+#include "lib/election/successor_text.h"
 #include "test/sim/world.h"
 
 namespace mainstay::sim {
@@ -35,11 +38,15 @@ void World::NoteDecision(int m, std::string_view row) {
     const bool flag = admin && (admin->force || admin->source_stopped);
     (flag ? stats_.flagged : stats_.proven)++;
     if (flag) sites_->flagged = sites_->ever_flagged = true;
+    if (!flag) CheckTokenUse(m);
     Reached(Moment::promote_begun, m);
   } else if (row == "demote.start") {
     if (admin && admin->force) loss_accepted_ = true;
-    stats_.given_back += Following() && nodes_[m].state.next_site ? 1 : 0;
+    if (Following() && nodes_[m].state.next_site) stats_.given_back++, CheckTokenUse(m);
     Reached(Moment::demote_begun, m);
+  } else if (row == "source.refuse") {
+    const election::State& s = nodes_[m].state;
+    stats_.contested += election::TokenOf(s, s.db.source) == election::Token::kTaken ? 1 : 0;
   } else if (row == "source.term") {
     Reached(Moment::site_sent, m);
   } else if (row == "source.superseded") {
@@ -54,10 +61,16 @@ void World::NoteSite(int m, const Record* before) {
   std::string why;
   if (sites_->flagged && now_ > std::max(forced_until_, other_->forced_until_) && GoodSites(&why)) {
     sites_->flagged = false;
-    sites_->writer = Following() ? other_->site_ : site_;
+    sites_->writer = Following() ? other_->Writer() : Writer();
   }
   const election::Site& site = record_->site;
+  // The limit of X4: people put back a record from before the grant, and a member that had missed the grant took
+  // it over, without hearing from one that had not.
+  if (restored_ > 0 && FirstSite().copy_ != nullptr && election::Offers(site) &&
+      nodes_[m].stored_site < tokens_[site.turn].granted)
+    sites_->flagged = sites_->ever_flagged = true;
   if (before == nullptr || before->site.since == site.since) return;
+  NoteToken(before->site);
   uint32_t members = 0;
   for (const election::Member& member : record_->members) members |= 1u << Index(member.name);
   demoted_with_.emplace(site.since, members);
@@ -65,21 +78,33 @@ void World::NoteSite(int m, const Record* before) {
   Reached(Moment::site_recorded, m);
 }
 
+// The record's site has changed.
+void World::NoteToken(const election::Site& before) {
+  const election::Site& site = record_->site;
+  if (site.successor.empty()) return;
+  TokenInfo& token = tokens_[site.turn];
+  if (before.turn != site.turn || before.successor.empty()) token.since = std::max(token.since, site.since);
+  if (election::Granted(site) && token.granted == 0) token.granted = site.since;
+}
+
 // The database shows the site of the operation under way.
 void World::Show(int m) {
   Node& n = nodes_[m];
   const election::Site& site = n.engine.op.site;
+  n.db.shown.claim = site.claim;
   const bool news = n.db.shown != site;
   n.db.shown = site;
   if (!news || site.successor.empty()) return;
+  const Epoch since = std::min(site.since, tokens_[site.turn].since);  // a grant has a later term
   for (const Node& member : nodes_) {
     const bool recorded =
-        (demoted_with_[site.since] >> member.index & 1) != 0 && record_->FindMember(member.name) != nullptr;
-    if (recorded && member.stored_site < site.since)
+        (demoted_with_[since] >> member.index & 1) != 0 && record_->FindMember(member.name) != nullptr;
+    if (recorded && member.stored_site < since)
       return Fail("early_token",
                   n.name + " shows a token, and " + member.name + " has not stored the demotion");
   }
-  Trace(m, "DB shows the token of turn %lld", static_cast<long long>(site.turn));
+  Trace(m, "DB shows the %s of turn %lld", election::Offers(site) ? "offer" : "token",
+        static_cast<long long>(site.turn));
   Reached(Moment::token_shown, m);
 }
 
@@ -88,13 +113,15 @@ void World::CheckSiteOpens(int m) {
   const Log log = n.db.log;
   if (sites_->written_at.emplace(log.branch, site_).first->second != site_)
     return Fail("two_histories", n.name + " writes to the branch of the other site");
-  if (sites_->writer != site_ && !sites_->flagged) {
-    if (!logs_.Contains(log, other_->acked_))
+  if (sites_->writer != Writer() && !sites_->flagged) {
+    for (const World* site : AllSites()) {
+      if (site == nullptr || site == this || logs_.Contains(log, site->acked_)) continue;
       return Fail("lost_in_move",
-                  n.name + " opens at " + Text(log) + " without the other site's " + Text(other_->acked_));
+                  n.name + " opens at " + Text(log) + " without the other site's " + Text(site->acked_));
+    }
     if (Protected(n.db.epoch)) heads_ = {other_->acked_};
   }
-  sites_->writer = site_;
+  sites_->writer = Writer();
   last_opened_ = m;
   acked_ = log;
   kept_ = {};
@@ -107,8 +134,11 @@ void World::CheckSiteAckers() {
       if (w.CanAck(m) && (w.Protected(w.nodes_[m].db.epoch) || !w.PastDeadline(m))) return m;
     return -1;
   };
-  if (sites_->flagged || acker(*this) < 0 || acker(*other_) < 0) return;
-  Fail("two_sites", nodes_[acker(*this)].name + " can acknowledge writes, and so can the other site");
+  if (sites_->flagged || acker(*this) < 0) return;
+  for (const World* site : AllSites()) {
+    if (site == nullptr || site == this || acker(*site) < 0) continue;
+    Fail("two_sites", nodes_[acker(*this)].name + " can acknowledge writes, and so can another site");
+  }
 }
 
 // Member m is about to keep no more of its log than `upstream` has.
@@ -183,7 +213,10 @@ void World::PutSitesRight() {
         successor.log.end < holder.db.log.end && !HasLogFrom(holder.index, successor.log.end);
     // An old record that nobody knew to be old can take back a promotion whose token is used up.
     const bool put_back = restored_ > 0 || other_->restored_ > 0;
-    Move(AdminKind::kPromote, late && (sites_->ever_flagged || recycled || put_back));
+    // The incarnation that was granted the token is gone, and people know that no copy runs.
+    const bool taken = holder.agent_up && holder.state.standby_leader &&
+                       election::TokenOf(holder.state, holder.state.db.source) == election::Token::kTaken;
+    Move(AdminKind::kPromote, late && (sites_->ever_flagged || recycled || put_back || taken));
   }
 }
 

@@ -29,8 +29,9 @@ struct Sites {
 
   Branches logs;
   std::map<std::pair<int32_t, uint64_t>, Kind> records;
-  std::map<int32_t, int> written_at;  // the site of each branch
-  int writer = 0;                     // the site that opened a database last
+  std::map<int32_t, int> written_at;     // the site of each branch
+  int writer = 0;                        // World::Writer of the site that opened a database last
+  std::map<int64_t, int> token_used_by;  // the same, by turn
   // Somebody's flag took the place of a proof, and the two sites have not been in order since.
   bool flagged = false;
   bool ever_flagged = false;

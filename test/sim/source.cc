@@ -1,6 +1,7 @@
 // The link to the other site, and the engine's operations in a cluster that has a source.
 #include <algorithm>
 
+#include "lib/election/successor_text.h"
 #include "test/sim/world.h"
 
 namespace mainstay::sim {
@@ -48,7 +49,7 @@ election::SourceReport World::AskHost(int m, int host) const {
 // The probes carry the answer until the next one, however long the agent stalls meanwhile.
 void World::PollSource(int m) {
   Node& n = nodes_[m];
-  if (now_ < n.poll_at) return;
+  if (now_ < n.poll_at && !election::Offers(n.db.shown)) return;
   n.poll_at = now_ + syn_.Between(500, 1000) * kMs;
   n.source = AskHost(m, SourceHost(m));
 }
@@ -169,6 +170,11 @@ void World::DoFollowSource(int m) {
   election::SourceFindings& f = done.findings;
   f.source = AskHost(m, host);
   if (f.source.state < SourceState::kClosed) return EngineFail(m, "the source cannot be asked");
+  if (e.op.sole_follower && CopyStreamsAs(e.op.site.id)) {
+    f.slot_taken = true;
+    done.detail = "the slot is taken";
+    return EngineFinish(m, std::move(done));
+  }
   const Database& from = other_->nodes_[host].db;
   if (logs_.Contains(from.log, d.log) && other_->HasLogFrom(host, d.log.end)) {
     Attach(m, host);

@@ -14,10 +14,11 @@ static const char* const kOps[] = {"found",      "follow",   "freeze",        "p
                                    "checkpoint", "remember", "lead-standbys", "follow-source",
                                    "ask-source", "upgrade",  "swap-upgraded"};
 
-// The members of the second site have capitals.
+// The members of the second site have capitals, and those of its copy begin with P.
 void World::Trace(int m, const char* format, ...) {
   if (trace_ == nullptr) return;
-  std::fprintf(trace_, "%10.4f %c ", static_cast<double>(now_) / 1e9, m < 0 ? "-="[site_] : "aA"[site_] + m);
+  std::fprintf(trace_, "%10.4f %c ", static_cast<double>(now_) / 1e9,
+               m < 0 ? "-=~"[Writer()] : "aAP"[Writer()] + m);
   va_list args;
   va_start(args, format);
   std::vfprintf(trace_, format, args);

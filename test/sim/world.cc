@@ -13,6 +13,7 @@
 //             and epochs
 //   networks  cut one way or both
 //   sites     in some profiles the cluster has a source: a second cluster, or a plain server (sites.h)
+//             The second cluster may be copied while it follows (copies.cc)
 //   upgrades  in some profiles the members have the programs of two major versions (upgrade.cc)
 //   faults    drawn from the seed; a third waits for a critical moment, such as a freeze or a promotion.
 //             Administrators use all verbs
@@ -178,7 +179,8 @@ void World::RunNext() {
   Item it = queue_.back();
   queue_.pop_back();
   now_ = it.t;
-  if (other_ != nullptr) other_->now_ = now_;
+  for (World* site : AllSites())
+    if (site != nullptr) site->now_ = now_;
   if (Defer(it)) return;
   stats_.events++;
   Dispatch(it);
@@ -187,16 +189,19 @@ void World::RunNext() {
 
 void World::Run(uint64_t max_steps) {
   while (!done_ && !queue_.empty() && stats_.steps < max_steps) {
-    const bool second =
-        second_ != nullptr && !second_->queue_.empty() && second_->queue_.front().t < queue_.front().t;
-    (second ? *second_ : *this).RunNext();
+    World* next = this;
+    for (World* site : {second_.get(), copy_.get()})
+      if (site != nullptr && !site->queue_.empty() && site->queue_.front().t < next->queue_.front().t)
+        next = site;
+    next->RunNext();
   }
-  if (second_ != nullptr) {
-    for (const auto count :
-         {&Stats::steps, &Stats::events, &Stats::opens, &Stats::acks, &Stats::faults, &Stats::kills,
-          &Stats::proven, &Stats::flagged, &Stats::given_back, &Stats::superseded, &Stats::rejoined})
-      stats_.*count += second_->stats_.*count;
-    Mix(second_->stats_.hash);
+  for (const World* site : {second_.get(), copy_.get()}) {
+    if (site == nullptr) continue;
+    for (const auto count : {&Stats::steps, &Stats::events, &Stats::opens, &Stats::acks, &Stats::faults,
+                             &Stats::kills, &Stats::proven, &Stats::flagged, &Stats::given_back,
+                             &Stats::superseded, &Stats::rejoined, &Stats::contested})
+      stats_.*count += site->stats_.*count;
+    Mix(site->stats_.hash);
   }
   stats_.sim_ns = now_;
   Mix(static_cast<uint64_t>(now_));

@@ -9,6 +9,7 @@
 #ifndef MAINSTAY_TEST_SIM_WORLD_H_
 #define MAINSTAY_TEST_SIM_WORLD_H_
 
+#include <array>
 #include <cstdint>
 #include <cstdio>
 #include <deque>
@@ -45,6 +46,7 @@ struct Stats {
   // Between two sites: promotions with proof and with a flag, tokens given back, sites that closed by themselves,
   // rewinds and clones from the source.
   uint64_t proven = 0, flagged = 0, given_back = 0, superseded = 0, rejoined = 0;
+  uint64_t contested = 0;  // promotions that were refused because a copy, or a former leader, had the grant
   // Major upgrades that were recorded, replicas that linked their own files, held members that took over.
   uint64_t upgraded = 0, linked = 0, undone = 0;
   int64_t sim_ns = 0;
@@ -156,6 +158,7 @@ class World {
   void ConfigureSource();
   void NoteDecision(int m, std::string_view row);
   void NoteSite(int m, const Record* before);
+  void NoteToken(const election::Site& before);
   void Show(int m);
   void CheckSiteOpens(int m);
   void CheckSiteAckers();
@@ -166,6 +169,16 @@ class World {
   bool GoodSites(std::string* why) const;
   void Move(election::AdminKind kind, bool accept_loss, bool source_stopped = false);
   void PutSitesRight();
+  // ---- copies.cc ----
+  World& FirstSite() { return site_ == 0 ? *this : *other_; }
+  std::array<World*, 3> AllSites();  // the first, the second and its copy; null where there is none
+  int Writer() const { return copied_ ? 2 : site_; }
+  void BeginCopy(const Fault& f);
+  void CopySecondSite(const Fault& f);
+  void NameAsSource(World* site);
+  void KeepOneCopy();
+  bool CopyStreamsAs(const std::string& id);
+  void CheckTokenUse(int m);
   // ---- foreign.cc ----
   bool Foreign() const { return plan_.source == kForeignSource && site_ == 0; }
   void OpenForeign(Log from, bool branch);
@@ -308,7 +321,13 @@ class World {
   // the other site
   int site_ = 0;
   World* other_ = nullptr;
-  std::unique_ptr<World> second_;
+  std::shared_ptr<World> second_, copy_;  // of the first site; its `other_` is one of them
+  bool copied_ = false;
+  struct TokenInfo {
+    Epoch since = 0;    // of the demotion
+    Epoch granted = 0;  // Site::since of its first grant
+  };
+  std::map<int64_t, TokenInfo> tokens_;  // by turn
   bool has_source_ = false;
   int cut_link_[kMaxNodes] = {}, link_slow_ = 0;  // between these members and the other site
   std::map<Epoch, uint32_t> demoted_with_;        // the members, by Site::since

@@ -16,6 +16,11 @@ absl::StatusOr<LogEnd> PostgresEngine::Freeze(const election::PersistentState& m
     return absl::FailedPreconditionError("there are no data: nothing to freeze");
   }
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+  // Half-rewound data have no position, but their member can lead a cluster that follows: it clones the source.
+  if (!state.running() && memory.site.following && dir_.Has(Marker::kRewinding)) {
+    MAINSTAY_RETURN_IF_ERROR(SavePersistentState(memory));
+    return LogEnd{};
+  }
   if (!state.running()) {
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
     MAINSTAY_RETURN_IF_ERROR(dir_.CheckRecovered());

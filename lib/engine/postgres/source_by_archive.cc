@@ -27,6 +27,9 @@ constexpr Duration kSightPatience = std::chrono::seconds(12);
 constexpr Duration kSightPoll = std::chrono::milliseconds(10);
 // A source whose archive has grown within this time counts as running. The default backup.lag is 10 s.
 constexpr Duration kStillWriting = std::chrono::seconds(15);
+constexpr char kStillGrows[] =
+    "the source may accept writes, since its archive still grows or has not been watched for 15 s; "
+    "run `mainstay demote` there first. If it is lost, try again in 15 s";
 // A follower renews its note three times a minute. The rest is for clocks that differ.
 constexpr int64_t kNoteLastsMs = 120'000;
 // Three times the longest backup.idle_interval.
@@ -290,6 +293,9 @@ absl::Status SourceFollower::AskArchive(const election::EngineRequest& op, elect
     const bool same_log = Replays(sight) ? sight.wal.end == other.end : op.site.end == other.end;
     findings->complete = same_log && duty_.replayed == other.end;
     findings->source.offset = other.end;
+    // A copy of the source may store its notes there too, and knows nothing of the promotion.
+    if (other.turn < op.site.turn && BootClock().Now() < sight.grew_at + kStillWriting)
+      findings->obstacle = kStillGrows;
     return absl::OkStatus();
   }
   // A record that is cut off at the end has committed nothing.
@@ -298,11 +304,8 @@ absl::Status SourceFollower::AskArchive(const election::EngineRequest& op, elect
   findings->complete = Replays(sight) && sight.wal.whole && !AwaitsNewArchive(sight) &&
                        sight.wal.local >= sight.wal.end && end.offset == duty_.replayed;
   findings->ends_clean = findings->ends_clean && duty_.replayed == sight.wal.end;
-  if (!findings->ends_clean && BootClock().Now() < sight.grew_at + kStillWriting) {
-    findings->obstacle =
-        "the source may accept writes, since its archive still grows or has not been watched for 15 s; "
-        "run `mainstay demote` there first. If it is lost, try again in 15 s";
-  }
+  if (!findings->ends_clean && BootClock().Now() < sight.grew_at + kStillWriting)
+    findings->obstacle = kStillGrows;
   return absl::OkStatus();
 }
 

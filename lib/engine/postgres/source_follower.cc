@@ -28,6 +28,15 @@ constexpr char kReadKeptSettings[] =
     " AND name OPERATOR(pg_catalog.=) ANY ($2::pg_catalog.text[])"
     " OR name OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.text[])";
 
+// A standby whose stream was ended connects again after 100 ms, but its login takes several round trips.
+constexpr Duration kReconnectTime = seconds(2);
+constexpr char kEndSlotUser[] =
+    "SELECT active_pid, pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots"
+    " WHERE slot_name OPERATOR(pg_catalog.=) $1 AND active";
+constexpr char kOtherSlotUser[] =
+    "SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name OPERATOR(pg_catalog.=) $1"
+    " AND active_pid OPERATOR(pg_catalog.<>) $2::pg_catalog.int4";
+
 MonoTime Soon(MonoTime deadline, Duration at_most) { return std::min(deadline, BootClock().Now() + at_most); }
 
 }  // namespace
@@ -188,6 +197,19 @@ absl::StatusOr<Ancestry> SourceFollower::Compare(const Target& target, const Pri
   return rows.lsn(0, 0) != 0 && rows.lsn(0, 0) <= at->offset ? Ancestry{true} : ancestry;
 }
 
+// The slot may also be held for a connection of ours that has died unnoticed. Only a live server comes back.
+absl::StatusOr<bool> SourceFollower::SlotTaken(const std::string& slot, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows ended, link_.session()->Query(kEndSlotUser, {slot}, deadline));
+  if (ended.size() == 0) return false;
+  for (const MonoTime until = Soon(deadline, kReconnectTime); BootClock().Now() < until;) {
+    MAINSTAY_RETURN_IF_ERROR(instance_.canceller.Sleep(milliseconds(50), deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows other,
+                              link_.session()->Query(kOtherSlotUser, {slot, ended.text(0, 0)}, deadline));
+    if (other.size() > 0) return true;
+  }
+  return false;
+}
+
 absl::Status SourceFollower::Follow(const election::EngineRequest& op, election::SourceFindings* findings,
                                     MonoTime deadline) {
   if (archive_ != nullptr) return FollowArchive(op, findings, deadline);
@@ -203,6 +225,12 @@ absl::Status SourceFollower::Follow(const election::EngineRequest& op, election:
   if (!absl::IsCancelled(target.status())) MAINSTAY_RETURN_IF_ERROR(Detach(soon));
   MAINSTAY_RETURN_IF_ERROR(target.status());
   Connection* const session = link_.session();
+  if (op.sole_follower) {
+    MAINSTAY_ASSIGN_OR_RETURN(findings->slot_taken, SlotTaken(leader_.SlotFor(*target), soon));
+    if (findings->slot_taken)
+      return absl::FailedPreconditionError(
+          "another server uses this cluster's replication slot at the source");
+  }
   MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, leader_.Ask(session, *target, soon));
   Position at;
   MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry, Compare(*target, facts, &at, soon));
@@ -252,10 +280,11 @@ void SourceFollower::Report(election::DbReport* report) {
   if (archive_ != nullptr) return ReportArchive(report);
   const SourceOptions& source = instance_.options.source;
   if (source.addresses.empty()) return;
-  const std::optional<election::Site> site =
-      report->writable ? ParseSiteText(conf_.role().site) : std::nullopt;
-  watch_.Set(report->system_id, site ? SourceSlotName(*site) : "");
+  const std::optional<election::Site> site = ParseSiteText(conf_.role().site);
+  watch_.Set(report->system_id, site && report->writable ? SourceSlotName(*site) : "");
   const SourceAnswer answer = watch_.Last();
+  // The next probe may bring the other site's claim.
+  if (site && election::Offers(*site) && answer.report.state == SourceState::kClosed) watch_.Soon();
   // A former primary of the source may go on sending, but nothing new.
   const bool moved = answer.holder && answer.address != AddressIn(conf_.role().primary_conninfo);
   const bool streaming = report->source.streaming && !moved && !answer.waits_for_any;

@@ -52,6 +52,7 @@ class SourceFollower {
   absl::Status Start(const election::EngineRequest& op, MonoTime deadline);
   absl::Status Detach(MonoTime deadline);
   absl::StatusOr<bool> Streams(const std::string& address, MonoTime deadline);
+  absl::StatusOr<bool> SlotTaken(const std::string& slot, MonoTime deadline);
   absl::StatusOr<Ancestry> Compare(const Target& target, const PrimaryInfo& facts, Position* at,
                                    MonoTime deadline);
   // source_findings.cc

@@ -9,6 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/election/successor_text.h"
 #include "lib/engine/redis/info/history.h"
 #include "lib/engine/redis/info/names.h"
 #include "lib/engine/redis/source_check.h"
@@ -252,6 +253,9 @@ void SourceLink::Report(election::DbReport* report) {
   if (!options_.source.configured()) return;
   watch_.Set(data_.cluster_id, data_.replids.empty() ? "" : data_.replids.back());
   const SourceAnswer source = watch_.Last();
+  // The next probe may bring the other site's claim.
+  if (users_.part() && election::Offers(users_.part()->site) && source.report.state == SourceState::kClosed)
+    watch_.Soon();
   if (source.WouldCount()) relay_.Silence();
   // A former primary of the source may go on sending, but nothing new.
   const bool moved = source.holder && source.address != relay_.state().address;

@@ -25,6 +25,23 @@ TEST(SiteText, TheTokenSurvivesAndNothingElseCounts) {
     EXPECT_EQ(ParseSiteText(text), std::nullopt) << text;
 }
 
+TEST(SiteText, OffersGrantsAndClaimsSurvive) {
+  const std::string id(16, 'a'), other(16, 'b'), nonce(16, 'c');
+  election::Site site{.id = id, .following = true, .turn = 2, .successor = other, .end = 7, .grantee = ""};
+  site.claim.emplace();
+  EXPECT_EQ(ParseSiteText(SiteText(site)), site);
+  // An agent without claims must take neither an offer nor a grant for a token of its site.
+  EXPECT_EQ(SiteFields(SiteText(site))["successor"], other + std::string(16, '0'));
+  site.grantee = nonce;
+  site.claim = {3, nonce};
+  EXPECT_EQ(ParseSiteText(SiteText(site)), site);
+  EXPECT_EQ(SiteFields(SiteText(site))["successor"], other + nonce);
+  for (const char* claim : {"", "x", "-1", "3", "3:cc", "3:0000000000000000", "3:ccccccccccccccc'", "0:cc"})
+    EXPECT_EQ(ParseSiteText("id=" + id + " turn=1 following=yes end=0 claim=" + claim), std::nullopt)
+        << claim;
+  EXPECT_EQ(ParseSiteText("id=0f3a turn=1 following=yes end=0 claim=0"), std::nullopt);
+}
+
 TEST(Md5Passwords, AreSaltedWithTheRole) {
   constexpr char kHash[] = "md506d701b4dd9f7cbb00816251a451b978";
   EXPECT_TRUE(Md5Matches(kHash, "app", "pencil"));
