@@ -126,6 +126,8 @@ inline constexpr char kShutdownRequest[] = "shutdown";  // as Pending::id
 // holder stays, those that streamed. None of these may have more than `offset`.
 void NameFrozenVoters(const Context& c, Record* r);
 void NameStreamingVoters(const Context& c, uint64_t offset, Record* r);
+// For a database that opens without voters: members whose logs are not known, but which may attach at once.
+SyncNames RunningStandbys(const Context& c);
 void EndTermStart(const State& s, Record* r);  // by a holder that has opened
 MonoTime StandbysAwaitedUntil(const State& s, MonoTime now);
 bool VoterCounts(const State& s, const Name& name, const Position& p);  // a voter, on the holder's log (S6)

@@ -108,6 +108,7 @@ void ActOpen(Context& c) {
     op.op = EngineOp::kFreeze;  // a stopped standby is first started without a primary
   }
   op.sync = OpeningSync(s);
+  if (op.sync.k == 0 && !op.restored) op.sync = RunningStandbys(c);
   op.peers = SyncPeers(s);
   NoteHeld(s);
   PersistentState& m = s.memory;

@@ -58,7 +58,7 @@ void ActRelease(Context& c) {
   // The write that raised the base may never have landed, and a member that diverged must not count as complete.
   if (end && !r.start && SyncMode(s)) r.base = std::max(r.base, end->lineage);
   // The log has not grown since the term began, so the members of the term before may take over too.
-  if (end && r.start && end->offset <= r.start->offset) r.base = std::min(r.base, r.start->former_base);
+  if (end && r.start && end->offset == r.start->offset) r.base = std::min(r.base, r.start->former_base);
   if (s.demotion->failed_early) r.failed_openings.push_back(c.set().self.name);
   if (r.failed_openings.size() > kMaxFailedOpenings) r.failed_openings.erase(r.failed_openings.begin());
   if (AdminIs(s, AdminKind::kSwitchover)) {

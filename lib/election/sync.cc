@@ -38,8 +38,10 @@ Names Target(const State& s, MonoTime now) {
   for (const auto& h : s.standbys) {
     // Without its data identity in the record, the database would wait for a name that no standby uses.
     if (!Eligible(s, h.name) || s.view->FindMember(h.name)->data_nonce.empty()) continue;
-    // Without voters, strict commits wait for any member (ToAlone), so that list shows nothing of this one.
-    const bool waits_for_any = s.view->voters.empty() && WantedDurability(s) == Durability::kStrict;
+    // Without voters, commits may wait for any member (ToAlone, RunningStandbys), so that list shows nothing of
+    // this one.
+    const bool waits_for_any =
+        s.view->voters.empty() && (WantedDurability(s) == Durability::kStrict || now < AttachDeadline(s));
     const bool in = s.view->HasVoter(h.name) || (!waits_for_any && Contains(s.applied.names, h.name));
     if (!in && !KnowsItStreams(s, h.name)) continue;
     if (h.streaming || (in && !h.bad_since.is_never() && now - h.bad_since < s.set->sync_patience))
@@ -72,15 +74,16 @@ bool Covered(const State& s, const Names& voters, int32_t q) {
   return lacking < q;
 }
 
-// A voter that answers has not streamed since the database opened or restarted, and still has time to attach.
-bool AwaitsVoter(const State& s, MonoTime now) {
+// Commits wait for a member whose agent answers, and which has not attached since the database opened or restarted.
+// One that is no voter must also know that it streams.
+bool AwaitsStandby(const State& s, const Names& target, MonoTime now) {
   if (now >= AttachDeadline(s)) return false;
-  return std::any_of(s.view->voters.begin(), s.view->voters.end(), [&](const Name& v) {
-    const Peer* p = FindPeer(s, v);
-    const auto h =
-        std::find_if(s.standbys.begin(), s.standbys.end(), [&](const auto& b) { return b.name == v; });
-    const bool attached = h != s.standbys.end() && h->streamed_at > s.db.restarted_at;
-    return !attached && Eligible(s, v) && p != nullptr && PeerFresh(s, *p, now) && !p->report.empty;
+  return std::any_of(s.applied.names.begin(), s.applied.names.end(), [&](const Name& name) {
+    const Peer* p = FindPeer(s, name);
+    if (!Eligible(s, name) || p == nullptr || !PeerFresh(s, *p, now) || p->report.empty) return false;
+    if (!s.view->HasVoter(name)) return s.view->voters.empty() && !Contains(target, name);
+    return std::none_of(s.standbys.begin(), s.standbys.end(),
+                        [&](const auto& h) { return h.name == name && h.streamed_at > s.db.restarted_at; });
   });
 }
 
@@ -171,7 +174,7 @@ SyncStep NextSyncStep(const State& s, MonoTime now) {
   if (wanted == Durability::kAsync) return ToAsync(s);
   const Names target = Target(s, now);
   const int32_t want = s.set->sync_count;
-  if (Size(target) < want && AwaitsVoter(s, now)) return {};
+  if (Size(target) < want && wanted == Durability::kGuarded && AwaitsStandby(s, target, now)) return {};
   if (target.empty() || (wanted == Durability::kStrict && Size(target) < want)) return ToAlone(s, wanted);
   return ToTarget(s, target, std::min(want, Size(target)), wanted);
 }

@@ -41,21 +41,11 @@ bool ExpectedUnfrozen(const Context& c, const Member& m) {
   if (report.position.offset > c.s.frozen_at.offset) return false;
   const Member* recorded = r.FindMember(m.name);
   if (recorded != nullptr && recorded->incarnation != m.incarnation) return true;  // it is starting
-  return m.name == r.holder_name ? stays : report.db_running;
+  return m.name == r.holder_name ? stays : r.HasVoter(m.name) || report.db_running;
 }
 
 bool MayVote(const Record& r, const Member& m) {
   return m.name != r.holder_name && m.name != r.upgrade.held && !m.no_failover && !m.data_nonce.empty();
-}
-
-std::vector<Name> ShorterOrEqual(const State& s, const Record& r) {
-  std::vector<Name> names;
-  for (const Member& m : r.members) {
-    const FreezeAnswered* a = FrozenAnswer(s, m.name);
-    if (a != nullptr && a->position.lineage != 0 && a->position.offset <= s.frozen_at.offset && MayVote(r, m))
-      names.push_back(m.name);
-  }
-  return names;
 }
 
 // Returns false if the term must begin without voters. `complete` of them have every earlier write.
@@ -123,11 +113,6 @@ void NameFrozenVoters(const Context& c, Record* r) {
     const uint64_t end = frozen ? a->position.offset : stopped ? s.view->release.final.offset : 0;
     complete += end == mine.offset ? 1 : 0;
   }
-  if (voters.empty()) {
-    // These may be on another branch, so the same length proves nothing: only what this term adds counts.
-    Begin(s, ShorterOrEqual(s, *r), 0, {.offset = mine.offset + 1, .former_base = former_base}, r);
-    return;
-  }
   const Epoch base = r->base;
   if (!Begin(s, std::move(voters), complete, {.offset = mine.offset, .former_base = former_base}, r)) return;
   // Nobody has diverged, so the former log goes on. Older agents then count the voters under their former lineage.
@@ -146,6 +131,20 @@ void NameStreamingVoters(const Context& c, uint64_t offset, Record* r) {
     if (streamed && MayVote(*r, m) && p != nullptr && PeerFresh(s, *p, c.now)) voters.push_back(m.name);
   }
   Begin(s, std::move(voters), 0, {.offset = offset, .former_base = r->epoch}, r);
+}
+
+SyncNames RunningStandbys(const Context& c) {
+  const State& s = c.s;
+  SyncNames out;
+  if (!SyncMode(s) || WantedDurability(s) == Durability::kAsync || InjectedBug(Bug::kOpenAlone)) return out;
+  for (const Member& m : s.view->members) {
+    const Peer* p = FindPeer(s, m.name);
+    if (!MayVote(*s.view, m) || p == nullptr || !PeerFresh(s, *p, c.now)) continue;
+    if (p->report.db_running && !p->report.leads && p->report.system_id == s.view->cluster_id)
+      out.names.push_back(m.name);
+  }
+  out.k = std::min(c.set().sync_count, static_cast<int32_t>(out.names.size()));
+  return out;
 }
 
 void EndTermStart(const State& s, Record* r) {

@@ -58,6 +58,8 @@ void World::CheckAlone(int p, const SyncConfig& cfg) {
     if (cfg.k > 0) {
       if (well && (n.index == p || (record_->HasVoter(n.name) && d.tx[n.index].streaming)))
         n.relied_on = true;
+    } else if (n.db.system == d.system && (n.db.broken || !logs_.Contains(d.log, n.db.log))) {
+      n.relied_on = false;  // it must be rewound first
     } else if (!in_time || !Protected(d.epoch) || record_->upgrade.held == n.name) {
       n.relied_on = false;
     } else if (n.relied_on && n.index != p) {

@@ -89,13 +89,21 @@ TEST(TermStart, ThePrimaryThatHandedOverIsAStandbyUnlessItShutsDown) {
   EXPECT_THAT(Acquired(AfterHandover("shutdown"), Frozen(1000)).voters, ElementsAre("c"));
 }
 
-TEST(TermStart, AMemberOfAnUnknownBranchVotesOnlyWithWhatTheTermAdds) {
-  State s = AfterHandover("shutdown");
+TEST(TermStart, AMemberOfAnUnknownBranchIsNoVoterButCommitsWaitForIt) {
   FreezeAnswered other = Frozen(1000);
   other.position.lineage = 3;
-  const Record r = Acquired(s, other);
-  EXPECT_THAT(r.voters, ElementsAre("c"));
-  EXPECT_EQ(r.start, (TermStart{1001, 4, false}));
+  State s = AfterHandover("shutdown");
+  s.peers[0].report.db_running = false;
+  for (Peer& p : s.peers) p.report.system_id = s.view->cluster_id;
+  Result result = Step(s, other, kNow);
+  ASSERT_NE(Written(result), nullptr);
+  EXPECT_THAT(Written(result)->voters, IsEmpty());
+  const StoreDone won{result.state.store.id, StoreOp::kUpdate, StoreOutcome::kOk, "8"};
+  result = Step(std::move(result.state), won, kNow);
+  const FenceArmed armed{result.state.permit_until, 5};
+  result = Step(std::move(result.state), armed, kNow);
+  EXPECT_EQ(result.state.engine.op, EngineOp::kPromote);
+  EXPECT_EQ(result.state.engine.sync, (SyncNames{{"c"}, 1}));
 }
 
 // b opened alone under epoch 4, and no later write reached the lock. A longer log of epoch 2 lacks b's commits.
