@@ -55,6 +55,10 @@ void DescribeHold(const election::State& s, MonoTime now, rpc::UpgradeView* u) {
                                " no longer has the former data; run `mainstay upgrade --finish`");
   } else if (s.phase == election::Phase::kPrimary) {
     u->undo_until = s.opened_at + s.set->upgrade_hold;
+    if (const std::string obstacle = election::HoldEndObstacle(s); !obstacle.empty()) {
+      absl::StrAppend(&u->sentence, ", and `mainstay upgrade --undo` stays possible while ", obstacle);
+      return;
+    }
     absl::StrAppend(&u->sentence, ", so `mainstay upgrade --undo` is possible for another ",
                     MinutesUntil(u->undo_until, now), "; `mainstay upgrade --finish` ends that now");
   }

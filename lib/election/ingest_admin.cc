@@ -12,7 +12,8 @@ constexpr Duration kMoveTimeout = std::chrono::seconds(45);     // of a promotio
 Duration LeastTimeout(AdminKind kind) {
   if (kind == AdminKind::kRestore) return kRestorePatience;
   const bool moves = kind == AdminKind::kPromote || kind == AdminKind::kDemote;
-  return moves || kind == AdminKind::kUndoUpgrade ? kMoveTimeout : Duration{};
+  const bool ends_hold = kind == AdminKind::kUndoUpgrade || kind == AdminKind::kFinishUpgrade;
+  return moves || ends_hold ? kMoveTimeout : Duration{};
 }
 
 // A peer recently reported that it is primary.

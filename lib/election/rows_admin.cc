@@ -117,6 +117,7 @@ void ActAdminLate(Context& c) {
   if (c.s.admin->kind == AdminKind::kSetDurability)
     why = "the lock does not answer; `mainstay status` shows whether it was recorded";
   if (c.s.admin->kind == AdminKind::kUpgrade && !c.s.admin->begun) why = UpgradeObstacle(c.s, c.now);
+  if (c.s.admin->kind == AdminKind::kFinishUpgrade && Present(c.s)) why = HoldEndObstacle(c.s);
   if (why.empty()) why = c.s.attempt.verdict;
   FinishAdminRequest(c, AdminStatus::kFailed,
                      "not done in time" + (why.empty() ? std::string("; see `mainstay why`") : ": " + why));

@@ -181,7 +181,8 @@ bool HoldOver(const Context& c) {
   if (s.view->upgrade.held.empty() || !MayWrite(c) || AdminIs(s, AdminKind::kSwitchover)) return false;
   const Peer* held = FindPeer(s, s.view->upgrade.held);
   if (held != nullptr && held->report.system_id == s.view->cluster_id) return true;  // it has lost its disk
-  return AdminIs(s, AdminKind::kFinishUpgrade) || c.now >= s.opened_at + c.set().upgrade_hold;
+  const bool due = AdminIs(s, AdminKind::kFinishUpgrade) || c.now >= s.opened_at + c.set().upgrade_hold;
+  return due && HoldEndObstacle(s).empty();
 }
 
 void ActEndHold(Context& c) {

@@ -6,15 +6,18 @@
 namespace mainstay::election {
 namespace {
 
+bool Streams(const State& s, const Name& name) {
+  return std::any_of(s.standbys.begin(), s.standbys.end(),
+                     [&](const auto& h) { return h.name == name && h.streaming; });
+}
+
 std::string MemberObstacle(const State& s, const Name& name, MonoTime now) {
   const Peer* p = FindPeer(s, name);
   if (p == nullptr || !PeerFresh(s, *p, now))
     return name + " does not answer: bring it back, or run `mainstay forget " + name + "`";
   if (p->report.programs != s.db.programs)
     return name + " lacks the programs of both versions: wait until it has restarted with them";
-  const bool streams = std::any_of(s.standbys.begin(), s.standbys.end(),
-                                   [&](const auto& h) { return h.name == name && h.streaming; });
-  if (!streams) return name + " does not stream from the primary; see `mainstay status`";
+  if (!Streams(s, name)) return name + " does not stream from the primary; see `mainstay status`";
   if (p->report.to_replay > kReplaySlack) return name + " has much of the log to replay: wait until it has";
   return "";
 }
@@ -87,11 +90,37 @@ std::string UpgradeObstacle(const State& s, MonoTime now) {
   return "";
 }
 
+// Until then the upgraded data exist once, and the held member's are all that would outlive this one's volume.
+std::string HoldEndObstacle(const State& s) {
+  const Upgrade& u = s.view->upgrade;
+  if (u.held.empty() || s.view->FindMember(u.held) == nullptr) return "";
+  const Peer* held = FindPeer(s, u.held);
+  if (held != nullptr && (held->report.empty || held->report.system_id == s.view->cluster_id)) return "";
+  std::string awaited;
+  for (const Member& m : s.view->members) {
+    if (m.name == s.set->self.name || m.name == u.held) continue;
+    if (Streams(s, m.name)) return "";
+    awaited = m.name;
+  }
+  if (awaited.empty()) return "";  // an administrator has said that none will come
+  // Strict durability keeps its last voter, and a voter cannot be forgotten.
+  const char* first = s.view->durability == Durability::kStrict ? "`mainstay durability guarded` and " : "";
+  return "no upgraded standby streams: wait for " + awaited + ", or run " + first + "`mainstay forget " +
+         awaited + "` if it is gone for good";
+}
+
 std::string RefuseUpgradeRequest(const Context& c, const AdminAsked& e) {
   if (e.kind == AdminKind::kUpgrade) return UpgradeObstacle(c.s, c.now);
   if (e.kind == AdminKind::kUndoUpgrade) return RefuseUndo(c, e);
   if (e.kind == AdminKind::kFinishUpgrade && c.s.view->upgrade.former_id.empty())
     return "this cluster has not been upgraded";
+  if (e.kind == AdminKind::kFinishUpgrade) {
+    // Right after the upgrade a standby that answers is about to stream, and the request waits for that.
+    const bool expected = std::any_of(c.s.peers.begin(), c.s.peers.end(), [&c](const Peer& p) {
+      return p.report.name != c.s.view->upgrade.held && PeerFresh(c.s, p, c.now);
+    });
+    return expected ? "" : HoldEndObstacle(c.s);
+  }
   if (const Name& held = c.s.view->upgrade.held; e.kind == AdminKind::kDemote && !held.empty())
     return held + " keeps the data from before the upgrade: run `mainstay upgrade --finish` first";
   return "";

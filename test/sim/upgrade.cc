@@ -3,6 +3,7 @@
 // - early_upgrade (U1): Upgraded data replace the former ones only after the store has accepted their record
 // - former_opens (U2): After that, other data open only if a loss was accepted; MayOpenOtherData has the details
 // - hold (U3): The held member has the whole former log, and keeps it until the record says that the hold is over
+// - early_finish: The hold ends only if a second member has had the upgraded data
 // - wrong_data: A database opens only under a record that names its data
 // That no write is lost on the way is lost_write, and that all end on one version is liveness (invariants.cc).
 #include <algorithm>
@@ -105,6 +106,13 @@ void World::ReplaceData(int m, const Database& leader) {
 // The store has accepted a record of member m.
 void World::NoteUpgrade(int m) {
   const Record& r = *record_;
+  const Upgrades::Turn& turn = upgrades_.turn;
+  // The primary's facts may be stale, so a copy that was lost a moment ago counts, as does a member that was forgotten.
+  if (turn.holding && r.upgrade.held.empty() && r.cluster_id == Id(turn.system) && wiped_ < 0 &&
+      !turn.record_lost && r.members.size() == nodes_.size() &&
+      std::count_if(nodes_.begin(), nodes_.end(), [&](const Node& n) { return n.db.system == turn.system; }) <
+          2)
+    return Fail("early_finish", nodes_[m].name + " ends the hold while it alone has the upgraded data");
   if (r.upgrade.held.empty()) upgrades_.turn.holding = false;
   if (r.upgrade.step == Step::kUndoing) Reached(Moment::undoing, m);
   for (auto& [system, data] : upgrades_.made) {

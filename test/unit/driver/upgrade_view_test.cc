@@ -61,6 +61,12 @@ TEST_F(UpgradeViewTest, TheArchiveMustKeepUp) {
   EXPECT_THAT(obstacle({.backing_up = true}), HasSubstr("base backup"));
 }
 
+TEST_F(UpgradeViewTest, ThePrimarySaysWhyTheHoldGoesOn) {
+  Upgraded("c");
+  record_.members = {{.name = "a"}, {.name = "b"}, {.name = "c"}};
+  EXPECT_THAT(Status().upgrade->sentence, HasSubstr("stays possible while no upgraded standby streams"));
+}
+
 TEST_F(UpgradeViewTest, ThePrimarySaysHowLongTheWayBackRemains) {
   Upgraded("c");
   EXPECT_THAT(

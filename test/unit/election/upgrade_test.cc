@@ -229,6 +229,29 @@ TEST_F(MajorUpgrade, AnUndoWaitsForAHeldMemberThatCannotReadTheLock) {
   EXPECT_THAT(Decided(Do(report)), HasSubstr("handover.start: to c"));
 }
 
+TEST_F(MajorUpgrade, TheHoldOutlastsItsTimeUntilAnUpgradedStandbyStreams) {
+  Upgraded("c");
+  s_.opened_at = kNow - s_.set->upgrade_hold;
+  s_.standbys[0].streaming = false;
+  EXPECT_THAT(Decided(Do(Tick{})), Not(HasSubstr("upgrade.finish")));
+  Ask(AdminKind::kFinishUpgrade);
+  EXPECT_THAT(Decided(last_), Not(HasSubstr("upgrade.finish")));
+  EXPECT_TRUE(s_.admin.has_value());
+  EXPECT_THAT(HoldEndObstacle(s_), HasSubstr("wait for a"));
+  s_.standbys[0].streaming = true;
+  EXPECT_EQ(HoldEndObstacle(s_), "");
+}
+
+TEST_F(MajorUpgrade, FinishIsRefusedUntilAStandbyThatIsGoneIsForgotten) {
+  Upgraded("c");
+  s_.standbys.clear();
+  s_.peers.erase(s_.peers.begin());
+  Ask(AdminKind::kFinishUpgrade);
+  EXPECT_THAT(Answer(), HasSubstr("no upgraded standby streams: wait for a, or run `mainstay forget a`"));
+  Edit([](Record& r) { r.members.erase(r.members.begin()); });
+  EXPECT_EQ(HoldEndObstacle(s_), "");
+}
+
 TEST_F(MajorUpgrade, TheHoldEndsWhenTheMemberHasLostItsData) {
   Upgraded("c");
   EXPECT_THAT(Decided(Do(Tick{})), Not(HasSubstr("upgrade.finish")));
