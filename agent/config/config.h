@@ -253,6 +253,7 @@ struct Config {
   RestoreConfig restore;
   engine::postgres::SourceOptions source;
   bool upgrade_by_itself = true;  // upgrade.start
+  bool upgrade_reindexes = true;  // upgrade.reindex
   engine::redis::SourceOptions redis_source;
 
   Duration probe_interval{};

@@ -149,6 +149,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.redis_source = ConvertRedisSource(m);
   c.tls = ToTls(m);
   c.upgrade_by_itself = m.upgrade().start() == v1::Upgrade::START_AUTO;
+  c.upgrade_reindexes = m.upgrade().reindex() == v1::Upgrade::REINDEX_AUTO;
   c.http = ToHttp(m);
   c.metrics = ConvertMetrics(m.metrics());
   for (const auto& member : m.members()) {

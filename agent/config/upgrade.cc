@@ -11,6 +11,8 @@ void CheckUpgrade(const v1::AgentConfig& m, const AddProblem& add) {
   const Duration hold = ToDuration(m.upgrade().hold());
   if (m.upgrade().start() == v1::Upgrade::START_MANUAL)
     add("upgrade.start", "manual", "is for PostgreSQL only", "remove it");
+  if (m.upgrade().reindex() == v1::Upgrade::REINDEX_MANUAL)
+    add("upgrade.reindex", "manual", "is for PostgreSQL only", "remove it");
   if (hold != election::Settings().upgrade_hold)
     add("upgrade.hold", FormatDuration(hold), "is for PostgreSQL only", "remove it");
 }

@@ -138,7 +138,7 @@ class Driver : public FenceSink {
   void BeginUpgrade(const std::string& id);
   std::string UpgradeRefusal() const;
   void UpgradeRehearsed(const std::string& id, bool passed, const std::string& report);
-  void NoteUpgradeAnswer(const election::AnswerAdmin& answer);
+  void NoteUpgradeAnswer(election::AnswerAdmin& answer);
   void CheckDueUpgrade(MonoTime now);
   void NoteOutcome(const election::EngineDone& done);
   void SetWake(MonoTime wake);

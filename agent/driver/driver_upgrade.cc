@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "agent/driver/driver.h"
 #include "lib/engine/description.h"
 
@@ -69,6 +71,9 @@ void Driver::UpgradeRehearsed(const std::string& id, bool passed, const std::str
       passed ? UpgradeRefusal() : WithReport("the rehearsal did not pass, so nothing was changed", report);
   if (refusal.empty()) {
     notes.failure.clear();
+    notes.advice.clear();
+    for (const absl::string_view line : absl::StrSplit(report, '\n'))
+      if (absl::StartsWith(line, "note: ")) absl::StrAppend(&notes.advice, line, "\n");
     upgrade_id_ = id;
     election::AdminAsked asked;
     asked.id = id;
@@ -85,8 +90,10 @@ void Driver::UpgradeRehearsed(const std::string& id, bool passed, const std::str
   admin_.Answer(id, election::AdminStatus::kRefused, std::move(refusal));
 }
 
-void Driver::NoteUpgradeAnswer(const election::AnswerAdmin& answer) {
+void Driver::NoteUpgradeAnswer(election::AnswerAdmin& answer) {
   if (upgrade_id_.empty() || answer.id != upgrade_id_) return;
+  if (answer.status == election::AdminStatus::kDone)
+    answer.message = WithReport(answer.message, extras_.upgrade.advice);
   if (answer.status == election::AdminStatus::kDone || answer.status == election::AdminStatus::kAccepted)
     return;
   due_upgrade_.Refused(parts_.loop->Now());  // if it ended before the record showed it

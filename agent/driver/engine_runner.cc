@@ -188,6 +188,8 @@ void EngineRunner::Dispatch() {
     Duration bound = options_.deadlines.Of(job.op.op);
     // A standby that does not run is started first.
     if (job.op.op == EngineOp::kFreeze && last_.state != DbState::kRunning) bound = options_.deadlines.reopen;
+    // The engine gives up at that limit by itself, unless its thread hangs. The rest is for cleaning up.
+    if (job.op.op == EngineOp::kUpgrade) bound = engine_->LastRehearsal().limit + std::chrono::minutes(1);
     job.deadline = loop_->Now() + bound;
     Launch(std::move(job));
   } else if (!tasks_.empty()) {

@@ -16,6 +16,7 @@ struct UpgradeNotes {
   bool rehearsing = false;  // in order to upgrade
   std::string refusal;      // the report of the last rehearsal for that, if it failed
   std::string failure;      // the election's answer to the last attempt, if that failed
+  std::string advice;       // the notes of the rehearsal that began that attempt
   MonoTime again_at;        // no attempt by itself before
 };
 

@@ -73,6 +73,7 @@ engine::postgres::Options PostgresOptions(const Config& config, audit::Log* log,
   o.keep_last_wal = [data_dir = p.data_dir](MonoTime deadline) {
     return backup::SetLastWalAside(data_dir, deadline);
   };
+  o.reindex_after_upgrade = config.upgrade_reindexes;
   BootstrapFromArchive(config, &o);
   if (config.database_log.enabled) o.log_prefix = audit::kPgPrefix;
   o.told = DataWorkAuditor<engine::postgres::DataWork>(log);

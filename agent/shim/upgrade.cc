@@ -15,15 +15,21 @@ using shim::wire::Tool;
 // Every server that this starts has no TCP port, and its socket in the private directory. pg_upgrade's own check
 // does not restore the schema, so the rehearsal does, as pg_upgrade would. It then prints "restored" and keeps the
 // server up for the agent's questions, until it is cancelled. pg_ctl's servers leave the process group: hence the trap.
+//
+// Nothing else may write in these servers, because no standby would learn of it. So they start no background worker, and
+// no session fires a login trigger. PGOPTIONS overrides the settings of roles and databases, but older versions refuse
+// the parameter.
 constexpr char kUpgradeScript[] = R"sh(set -e
-rehearse=$1 old_bin=$2 bin=$3 data=$4 sockets=$5
-shift 5
+rehearse=$1 old_bin=$2 bin=$3 data=$4 sockets=$5 login_triggers=$6
+shift 6
+alone='-c max_worker_processes=0 -c synchronous_standby_names='
+export PGOPTIONS="${login_triggers:+-c event_triggers=off}"
 while getopts D:U:p:P:j: option; do
   case $option in D) new=$OPTARG ;; U) user=$OPTARG ;; p) port=$OPTARG ;; P) new_port=$OPTARG ;; j) jobs=$OPTARG ;; esac
 done
 cd "$new"
 set -- "$bin/pg_upgrade" --link -b "$old_bin" -B "$bin" -d "$data" -D "$new" -U "$user" -p "$port" -P "$new_port" \
-  -j "$jobs" --socketdir "$sockets"
+  -j "$jobs" --socketdir "$sockets" -o "$alone" -O "$alone" --retain
 [ -n "$rehearse" ] || exec "$@"
 trap 'set +e; if read -r pid <postmaster.pid; then kill -QUIT "$pid"; fi 2>/dev/null' EXIT
 trap exit TERM
@@ -32,9 +38,9 @@ echo checked
 { for _ in 1 2 3 4 5; do read -r live; done; } <"$data/postmaster.pid"
 "$bin/pg_dumpall" -w -h "$live" -p "$port" -U "$user" --binary-upgrade --schema-only --clean --no-tablespaces \
   --no-role-passwords --quote-all-identifiers --no-sync -f schema.sql
-"$bin/pg_ctl" -s -w -D . -l server.log start -o "-b -p $new_port -h '' -k '$sockets' -c unix_socket_permissions=0700"
+"$bin/pg_ctl" -s -w -D . -l server.log start -o "-b $alone -p $new_port -h '' -k '$sockets' -c unix_socket_permissions=0700"
 sed '1,/^-- Roles$/{/^DROP /d;}' schema.sql |
-  PGOPTIONS='-c default_transaction_read_only=off' "$bin/psql" -X -w -b -h "$sockets" -p "$new_port" -U "$user" -d postgres -v ON_ERROR_STOP=1 >restore.log
+  PGOPTIONS="$PGOPTIONS -c default_transaction_read_only=off" "$bin/psql" -X -w -b -h "$sockets" -p "$new_port" -U "$user" -d postgres -v ON_ERROR_STOP=1 >restore.log
 echo restored
 while sleep 1; do :; done
 )sh";
@@ -108,7 +114,7 @@ const char* BinDirOf(const Options& o, const shim::wire::ToolRequest& request) {
 }
 
 void ExecUpgrade(const Options& o, const shim::wire::ToolRequest& request, const char* const* env) {
-  constexpr size_t kFixed = 9;
+  constexpr size_t kFixed = 10;
   const char* argv[kFixed + shim::wire::kMaxToolArgs + 1] = {
       "/bin/sh",
       "-c",
@@ -118,7 +124,8 @@ void ExecUpgrade(const Options& o, const shim::wire::ToolRequest& request, const
       o.previous_bin_dir,
       o.bin_dir,
       o.paths.data_dir,
-      o.private_socket_dir};
+      o.private_socket_dir,
+      o.previous_major >= 17 ? "yes" : ""};
   memcpy(argv + kFixed, request.args, sizeof(char*) * request.head.argc);
   execve(argv[0], const_cast<char* const*>(argv), const_cast<char* const*>(env));
 }

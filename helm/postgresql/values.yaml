@@ -183,6 +183,8 @@ upgrade:
   start: auto
   # -- How long one of three or more members keeps the former data for `mainstay upgrade --undo`; 0s: none does. A change restarts the pods.
   hold: 1h
+  # -- auto: Mainstay rebuilds the indexes that the upgrade makes stale. manual: `mainstay status` names them. A change restarts the pods.
+  reindex: auto
 
 # -- CPU and memory of the database.
 resources:

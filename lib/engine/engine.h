@@ -82,6 +82,7 @@ struct Rehearsal {
   bool running = false;
   bool passed = false;
   std::string report;  // lines for people: problems with their remedies, or notes and the expected outage
+  Duration limit{};    // if it passed: Engine::Upgrade gives up after this time
 };
 
 // Results of the last probe for `mainstay status` and metrics. The election does not use them.

@@ -12,10 +12,12 @@
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/progress.h"
+#include "lib/engine/postgres/datadir/upgrade_files.h"
 #include "lib/engine/postgres/datadir/upgrade_kit.h"
 #include "lib/engine/postgres/sql/conninfo.h"
 #include "lib/engine/postgres/sql/names.h"
 #include "lib/engine/postgres/sql/site_text.h"
+#include "lib/engine/postgres/sql/upgrade_output.h"
 #include "lib/engine/postgres/wal/controldata.h"
 #include "lib/engine/postgres/wal/history.h"
 #include "lib/engine/postgres/wal/lsn.h"
@@ -174,6 +176,13 @@ inline void FuzzPostgres(const uint8_t* data, size_t size) {
       break;
     case 'k':
       FuzzKit(text);
+      break;
+    case 'u':
+      for (const std::string& warning : PgUpgradeWarnings(text))
+        FuzzCheck(!warning.empty() && warning.find('\n') == std::string::npos, "a warning is not one line");
+      if (const auto repairs = ParseRepairs(text); repairs.ok())
+        FuzzCheck(ParseRepairs(FormatRepairs(*repairs)) == repairs,
+                  "the repairs change when they are stored");
       break;
     default:
       FuzzNames(text);

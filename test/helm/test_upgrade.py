@@ -32,6 +32,7 @@ class Rendered(Case):
         self.assertNotIn("upgrade", config_of(objects))
         self.assertEqual(self.render({**DRILL, "upgrade": None}), objects, "reused values of an older chart")
         self.assertEqual(config_of(self.render({"upgrade.hold": "0s"}))["upgrade"], {"start": "auto", "hold": "0s"})
+        self.assertEqual(config_of(self.render({"upgrade.reindex": "manual"}))["upgrade"], {"start": "auto", "hold": "1h", "reindex": "manual"})
 
     def test_members_and_drills_get_both_versions(self):
         objects = self.render({**UP, **DRILL, "upgrade.start": "manual"})

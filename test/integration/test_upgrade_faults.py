@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """Agent, shim or node die at each step of a major upgrade: one version serves afterwards, with every write."""
-import contextlib
 import fcntl
 import glob
 import os
@@ -8,7 +7,6 @@ import pathlib
 import shutil
 import signal
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
 
 import procs
 from base import main, say
@@ -36,21 +34,6 @@ def kill_and_restart(member, victim):
 class Faults(UpgradeCase):
     def gated(self, *arguments, **options):
         return self.cluster(*arguments, **options).add_gates().begin()
-
-    @contextlib.contextmanager
-    def upgrade_waits_at(self, c, step):
-        closed, at = (pathlib.Path(c.gates, f"{name}-{step}") for name in ("closed", "at"))
-        at.unlink(missing_ok=True)
-        closed.touch()
-        c.wait_probes(c.members)
-        with ThreadPoolExecutor() as pool:
-            answer = pool.submit(c.ask, "upgrade", check=False)
-            try:
-                c.wait(f"the upgrade reaches {step}", lambda: at.exists() or answer.done(), 120)
-                self.assertTrue(at.exists(), answer.done() and answer.result())
-                yield closed
-            finally:
-                closed.unlink(missing_ok=True)
 
     def test_deaths_before_the_commit_leave_the_old_version(self):
         c = self.gated(overrides={"upgrade/hold": "0s"})

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import shutil
 import subprocess
 
 from base import main
@@ -98,6 +99,10 @@ class Alone(UpgradeCase):
                               "UPDATE pg_collation SET collversion = '1.2' WHERE collname = 'german'", APP)
         self.assert_refused(c, because="spoilt in app: the version of the collation german changes from 1.2 to .*same operating system")
 
+    def test_a_line_of_pg_hba_that_the_new_version_refuses(self):
+        c = self.cluster(1, old="13", overrides={"postgresql/hba": ["hostssl all all 192.0.2.0/24 scram-sha-256 clientcert=1"]}).begin()
+        self.assert_refused(c, because="refuses pg_hba.conf: line .*Correct postgresql.hba")
+
     def test_a_table_that_is_locked_is_analyzed_later(self):
         c = self.cluster(1).begin()
         (m,) = c.members
@@ -125,6 +130,13 @@ class Alone(UpgradeCase):
         self.assert_refused(c, because=r"MB.* free")
         self.assertEqual(c.members[0].leftovers(), [])
         self.assertIsNotNone(c.primary())
+
+    def test_the_status_of_transactions_needs_room_too(self):
+        c = self.cluster(1).begin()
+        free = shutil.disk_usage(c.members[0].data_dir).free
+        with open(os.path.join(c.members[0].data_dir, "pg_xact", "0FFF"), "wb") as sparse:
+            sparse.truncate(free // 2)
+        self.assert_refused(c, "--check", because=r"MB are missing")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,12 @@
 """A PostgreSQL cluster that gets the programs of a later major version, and what the tests of its upgrade share."""
+import contextlib
 import copy
 import glob
 import os
+import pathlib
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import versions
 from harness import APP, Cluster, Failure, Member
@@ -21,7 +24,7 @@ exec {program} "$@"
 """
 # Step: the new version's program that begins it, and its arguments then.
 STEPS = {"initdb": ("initdb", "*.upgrade\\ -N*"), "restore": ("pg_restore", "*--create*"), "linked": ("pg_resetwal", "-o\\ *"),
-         "opening": ("postgres", "-D\\ */data")}
+         "dump": ("pg_dump", "*--format=custom*dbname=app*"), "opening": ("postgres", "-D\\ */data")}
 
 
 def bin_dir(major):
@@ -161,6 +164,21 @@ class UpgradeCase(unittest.TestCase):
         self.addCleanup(load.stop)
         c.wait_writes(load, 20)
         return load
+
+    @contextlib.contextmanager
+    def upgrade_waits_at(self, c, step):
+        closed, at = (pathlib.Path(c.gates, f"{name}-{step}") for name in ("closed", "at"))
+        at.unlink(missing_ok=True)
+        closed.touch()
+        c.wait_probes(c.members)
+        with ThreadPoolExecutor() as pool:
+            answer = pool.submit(c.ask, "upgrade", check=False)
+            try:
+                c.wait(f"the upgrade reaches {step}", lambda: at.exists() or answer.done(), 120)
+                self.assertTrue(at.exists(), answer.done() and answer.result())
+                yield closed
+            finally:
+                closed.unlink(missing_ok=True)
 
     def assert_nothing_lost(self, c, load):
         c.wait_writes(load, 20)

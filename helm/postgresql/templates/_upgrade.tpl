@@ -4,7 +4,7 @@ The major upgrade. upgrade.from is the consent, and brings the former programs i
 
 {{/* The value upgrade with its defaults, which reused values of an older chart lack. JSON. */}}
 {{- define "postgresql.upgrade" -}}
-{{- toJson (merge (deepCopy (.Values.upgrade | default dict)) (dict "start" "auto" "hold" "1h")) -}}
+{{- toJson (merge (deepCopy (.Values.upgrade | default dict)) (dict "start" "auto" "hold" "1h" "reindex" "auto")) -}}
 {{- end -}}
 
 {{/* What upgrade.from names, checked. JSON: {from, image, major ("": it does not tell), binDir}; {} without it. */}}
@@ -44,7 +44,8 @@ The major upgrade. upgrade.from is the consent, and brings the former programs i
 {{/* The section upgrade of the agent's configuration, if it is used: older agents refuse it. JSON. */}}
 {{- define "postgresql.upgrade.config" -}}
 {{- $u := include "postgresql.upgrade" . | fromJson -}}
-{{- toJson (ternary dict (dict "upgrade" (pick $u "start" "hold")) (and (empty $u.from) (eq $u.start "auto") (eq $u.hold "1h"))) -}}
+{{- $section := ternary (pick $u "start" "hold") (pick $u "start" "hold" "reindex") (eq $u.reindex "auto") -}}
+{{- toJson (ternary dict (dict "upgrade" $section) (and (empty $u.from) (eq $u.start "auto") (eq $u.hold "1h") (eq $u.reindex "auto"))) -}}
 {{- end -}}
 
 {{/* What a pod gets with upgrade.from, a member's or a drill's. Dict: root, resources, mounts (more for the copying). JSON of lists, and annotations. */}}

@@ -52,7 +52,7 @@
 #include "lib/engine/postgres/status_board.h"
 #include "lib/engine/postgres/sync_set.h"
 #include "lib/engine/postgres/tls_check.h"
-#include "lib/engine/postgres/upgrader.h"
+#include "lib/engine/postgres/upgrade/upgrader.h"
 #include "lib/engine/postgres/wal_position.h"
 #include "lib/shim/client.h"
 
@@ -97,6 +97,9 @@ class PostgresEngine : public Engine {
   absl::Status FollowUpgraded(const election::EngineRequest& op, MonoTime deadline) override;
   absl::Status Rehearse() override;
   Rehearsal LastRehearsal() override { return upgrader_.background().LastRehearsal(); }
+  void Members(const std::vector<election::Member>& members) override {
+    upgrader_.background().SetMembers(members);
+  }
   void Cancel() override;
   uint64_t Progress() const override { return board_.progress(); }
 

@@ -22,7 +22,7 @@ namespace mainstay::engine::postgres {
 
 class StatusBoard {
  public:
-  enum class Topic : uint8_t { kClients, kCollations, kSummaries };
+  enum class Topic : uint8_t { kClients, kCollations, kSummaries, kUpgrade };
 
   void SetActivity(std::string activity);    // "" : nothing runs
   void SetProblem(std::string problem);      // until the next operation

@@ -19,10 +19,12 @@ TEST(UpgradeConfig, BeginsByItselfAndHoldsAMemberForAnHour) {
   LoadedConfig c = LoadWithUpgrade(pg, "{}");
   ASSERT_TRUE(c.ok()) << c.Problems();
   EXPECT_TRUE(c.config.upgrade_by_itself);
+  EXPECT_TRUE(c.config.upgrade_reindexes);
   EXPECT_EQ(c.config.settings.upgrade_hold, std::chrono::hours(1));
-  c = LoadWithUpgrade(pg, "{start: manual, hold: 0s}");
+  c = LoadWithUpgrade(pg, "{start: manual, hold: 0s, reindex: manual}");
   ASSERT_TRUE(c.ok()) << c.Problems();
   EXPECT_FALSE(c.config.upgrade_by_itself);
+  EXPECT_FALSE(c.config.upgrade_reindexes);
   EXPECT_EQ(c.config.settings.upgrade_hold, Duration::zero());
   EXPECT_THAT(LoadWithUpgrade(pg, "{start: never}").Problems(), ::testing::HasSubstr("manual"));
   EXPECT_THAT(LoadWithUpgrade(pg, "{hold: -1h}").Problems(), ::testing::HasSubstr("upgrade.hold"));
@@ -30,7 +32,7 @@ TEST(UpgradeConfig, BeginsByItselfAndHoldsAMemberForAnHour) {
 
 TEST(UpgradeConfig, IsRefusedForOtherEngines) {
   EXPECT_EQ(LoadWithUpgrade("engine: fake", "{}").Problems(), "");
-  for (const char* upgrade : {"{start: manual}", "{hold: 2h}"})
+  for (const char* upgrade : {"{start: manual}", "{hold: 2h}", "{reindex: manual}"})
     EXPECT_THAT(LoadWithUpgrade("engine: fake", upgrade).Problems(),
                 ::testing::HasSubstr("is for PostgreSQL only"));
 }

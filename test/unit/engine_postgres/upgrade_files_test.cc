@@ -3,8 +3,10 @@
 
 #include <stdlib.h>
 
+#include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <string>
 
 #include "gtest/gtest.h"
@@ -42,7 +44,7 @@ class UpgradeFiles : public testing::Test {
       fs::create_hard_link(At("a/data/base/5/" + file), At("a/data.mainstay.upgrade/base/6/" + file));
     fs::create_directories(At("a/fast/PG_18_1/6"));
     fs::create_hard_link(At("a/fast/PG_15_1/5/200"), At("a/fast/PG_18_1/6/200"));
-    ASSERT_TRUE(WriteKit({"1", "2", 100, 220}, At("a/data"), At("a/data.mainstay.upgrade")).ok());
+    ASSERT_TRUE(WriteKit({"1", "2", 100, 220}, At("a/data"), At("a/data.mainstay.upgrade"), {}).ok());
     Put("b/data.mainstay.upgrade/mainstay.kit", Get("a/data.mainstay.upgrade/mainstay.kit"));
   }
   void TearDown() override { fs::remove_all(base_); }
@@ -73,6 +75,43 @@ TEST_F(UpgradeFiles, AStandbyLinksItsOwnTables) {
   EXPECT_LT(kit.size(), wal_.size() / 8);
   EXPECT_EQ(kit.find("rows"), std::string::npos);
   EXPECT_EQ(ParseKitHeader(kit)->checkpoint, 100u);
+}
+
+TEST_F(UpgradeFiles, AStandbyTakesTheFilesThatWereWrittenFromThePrimary) {
+  const fs::file_time_type stopped = fs::last_write_time(At("a/data/base/5/100")) - std::chrono::seconds(1);
+  fs::last_write_time(At("a/data/base/5/100"), stopped);
+  const TableFiles before = *TableFiles::Read(At("a/data"));
+  EXPECT_TRUE(TableFiles::Read(At("a/data"))->LinkedAndChangedSince(before).empty());
+  Put("a/data/base/5/100", "ROWS OF A");
+  Put("a/data/base/5/100.1", "a new segment");
+  fs::create_hard_link(At("a/data/base/5/100.1"), At("a/data.mainstay.upgrade/base/6/100.1"));
+  Put("a/data/global/pg_control", "not linked");
+  const auto changed = TableFiles::Read(At("a/data"))->LinkedAndChangedSince(before);
+  EXPECT_EQ(changed, (std::map<std::string, uint64_t>{{"base/5/100", 9}, {"base/5/100.1", 13}}));
+
+  const Repairs repairs{150020, {16384, 20000}, {"a warning"}};
+  Put("a/data.mainstay.upgrade/mainstay.repair", FormatRepairs(repairs));
+  fs::remove(At("a/data.mainstay.upgrade/mainstay.kit"));
+  ASSERT_TRUE(WriteKit({"1", "2", 100, 220}, At("a/data"), At("a/data.mainstay.upgrade"), changed).ok());
+  Put("b/data.mainstay.upgrade/mainstay.kit", Get("a/data.mainstay.upgrade/mainstay.kit"));
+  ASSERT_EQ(Apply(), absl::OkStatus());
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/base/6/100"), "ROWS OF A");
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/base/6/100.1"), "a new segment");
+  EXPECT_EQ(Get("b/data/base/5/100"), "rows of b");
+  EXPECT_EQ(Get("b/data.mainstay.upgrade/pg_tblspc/77/PG_18_1/6/200"), "fast rows of b");
+  EXPECT_EQ(*LoadRepairs(At("b/data.mainstay.upgrade")), repairs);
+}
+
+TEST_F(UpgradeFiles, TimesInWholeSecondsAreNoticed) {
+  const std::string file = At("a/fast/PG_15_1/5/200");
+  fs::last_write_time(file, std::chrono::ceil<std::chrono::seconds>(fs::file_time_type::clock::now()));
+  EXPECT_TRUE(TableFiles::Read(At("a/data"))->HasCoarseTimes());
+}
+
+TEST_F(UpgradeFiles, AListOfRepairsWithoutItsEndIsDamaged) {
+  const std::string text = FormatRepairs({150020, {16384, 20000}, {}});
+  for (size_t size = 0; size < text.size(); ++size)
+    EXPECT_TRUE(absl::IsDataLoss(ParseRepairs(text.substr(0, size)).status())) << size;
 }
 
 TEST_F(UpgradeFiles, AMissingTableFails) {

@@ -127,6 +127,7 @@ struct Options {
   std::function<absl::Status(Connection* leader, MonoTime deadline)> inherit_archive;
   // Keeps the unarchived WAL of stopped data that a major upgrade or its undoing will replace; may be empty.
   std::function<absl::Status(MonoTime deadline)> keep_last_wal;
+  bool reindex_after_upgrade = true;              // upgrade.reindex
   std::shared_ptr<RefusedWrites> refused_writes;  // filled from the server's log; may be null
   std::function<void(const DataWork&)> told;      // on the engine's worker; may be empty
   std::function<std::string()> last_error;        // from the server's log; may be empty

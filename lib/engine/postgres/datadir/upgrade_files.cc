@@ -11,7 +11,10 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf/conf.h"
@@ -71,6 +74,39 @@ absl::Status RenameDurably(const std::string& from, const std::string& to) {
 }
 
 }  // namespace
+
+std::string FormatRepairs(const Repairs& repairs) {
+  std::string out = absl::StrCat("from ", repairs.former_version, "\n");
+  for (const std::string& warning : repairs.warnings) absl::StrAppend(&out, "warning ", warning, "\n");
+  for (const uint32_t file : repairs.files) absl::StrAppend(&out, file, "\n");
+  return out + "end\n";
+}
+
+absl::StatusOr<Repairs> ParseRepairs(absl::string_view text) {
+  const absl::Status damaged = absl::DataLossError(absl::StrCat(
+      kRepairName,
+      " in the data directory is damaged: copy it from another member, or reindex and delete it"));
+  Repairs out;
+  if (!absl::ConsumeSuffix(&text, "\nend\n")) return damaged;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    uint32_t file = 0;
+    if (absl::ConsumePrefix(&line, "warning ")) {
+      out.warnings.emplace_back(line);
+    } else if (absl::SimpleAtoi(line, &file)) {
+      out.files.insert(file);
+    } else if (!absl::ConsumePrefix(&line, "from ") || !absl::SimpleAtoi(line, &out.former_version)) {
+      return damaged;
+    }
+  }
+  if (!IsKnownMajor(out.former_version / 10000)) return damaged;
+  return out;
+}
+
+absl::StatusOr<Repairs> LoadRepairs(const std::string& data_dir) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text,
+                            ReadFile(absl::StrCat(data_dir, "/", kRepairName), 256 << 20));
+  return ParseRepairs(text);
+}
 
 bool IsServersOwn(absl::string_view name) {
   if (name == "PG_VERSION" || name == "base" || name == "global") return true;
@@ -158,6 +194,17 @@ absl::Status RemoveOtherMajor(const DataDir& dir, const std::string& other, Mono
 absl::Status SyncPath(const std::string& path) {
   const UniqueFd fd(open(path.c_str(), O_RDONLY | O_CLOEXEC));
   return fd.valid() && fsync(fd.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "syncing", path);
+}
+
+absl::Status SyncData(const std::string& data_dir) {
+  std::vector<std::string> folders = {data_dir, data_dir + "/pg_wal"};
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Tablespace> tablespaces, LinkedTablespaces(data_dir));
+  for (const Tablespace& t : tablespaces) folders.push_back(t.folder);
+  for (const std::string& folder : folders) {
+    const UniqueFd fd(open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    if (!fd.valid() || syncfs(fd.get()) != 0) return ErrnoStatus(errno, "syncing", folder);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace mainstay::engine::postgres

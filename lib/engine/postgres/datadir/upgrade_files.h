@@ -6,9 +6,13 @@
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_UPGRADE_FILES_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_UPGRADE_FILES_H_
 
+#include <cstdint>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "lib/base/time.h"
 #include "lib/engine/postgres/datadir/datadir.h"
@@ -18,6 +22,18 @@ namespace mainstay::engine::postgres {
 inline constexpr char kUpgradedFile[] = "/mainstay.upgraded";
 inline constexpr char kLinkedFile[] = "/mainstay.linked";  // in data that are about to become the former ones
 inline constexpr char kAnalyzeFile[] = "/mainstay.analyze";  // the planner lacks statistics
+
+// What stays to be done after an upgrade (upgrade/repair.h). The kit and every copy of the data have this file.
+inline constexpr char kRepairName[] = "mainstay.repair";
+struct Repairs {
+  int former_version = 0;             // as server_version_num
+  std::set<uint32_t> files;           // the relfilenodes at the upgrade; a rebuilt index has a new one
+  std::vector<std::string> warnings;  // of pg_upgrade, each on one line
+  friend bool operator==(const Repairs&, const Repairs&) = default;
+};
+std::string FormatRepairs(const Repairs& repairs);
+absl::StatusOr<Repairs> ParseRepairs(absl::string_view text);
+absl::StatusOr<Repairs> LoadRepairs(const std::string& data_dir);
 
 // Whether the server makes this entry of a data directory, and pg_upgrade with it.
 bool IsServersOwn(absl::string_view name);
@@ -43,6 +59,8 @@ absl::Status RetireFormer(const DataDir& dir);
 absl::Status RemoveOtherMajor(const DataDir& dir, const std::string& other, MonoTime deadline);
 
 absl::Status SyncPath(const std::string& path);  // a file or a directory
+// Makes all that was written to these data durable, also in their tablespaces and their WAL.
+absl::Status SyncData(const std::string& data_dir);
 
 }  // namespace mainstay::engine::postgres
 

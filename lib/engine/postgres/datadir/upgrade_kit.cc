@@ -63,6 +63,16 @@ absl::Status WalkData(const std::string& root, int major, const std::string& pat
   return absl::OkStatus();
 }
 
+absl::Status WalkTables(const std::string& root, const Visit& visit) {
+  MAINSTAY_ASSIGN_OR_RETURN(const int major, DataDir(root, "").Major());
+  for (const char* top : {"base", "global", "pg_tblspc"}) {
+    MAINSTAY_RETURN_IF_ERROR(WalkData(root, major, top, [&visit](const auto& path, const auto& st) {
+      return S_ISREG(st.st_mode) ? visit(path, st) : absl::OkStatus();
+    }));
+  }
+  return absl::OkStatus();
+}
+
 // "base/5/16384" for "base/5/16384_fsm" and "base/5/16384.2".
 absl::string_view MainFork(absl::string_view path) {
   return path.substr(0, path.find_first_of("._", path.rfind('/') + 1));
@@ -70,8 +80,9 @@ absl::string_view MainFork(absl::string_view path) {
 
 class KitWriter {
  public:
-  KitWriter(std::string former, std::string upgraded)
-      : former_(std::move(former)),
+  KitWriter(std::string former, std::string upgraded, const std::map<std::string, uint64_t>& changed)
+      : changed_(changed),
+        former_(std::move(former)),
         upgraded_(std::move(upgraded)),
         path_(absl::StrCat(upgraded_, "/", kKitName)) {}
 
@@ -85,24 +96,19 @@ class KitWriter {
                                               header.checkpoint, " ", header.end, "\n")));
     // The names are sorted, so PG_VERSION comes first: it tells whose leftovers are in a tablespace's folder.
     for (const std::string& name : names) {
-      if (!IsServersOwn(name)) continue;
+      if (!IsServersOwn(name) && name != kRepairName) continue;
       MAINSTAY_RETURN_IF_ERROR(WalkData(upgraded_, major, name,
                                         [this](const auto& path, const auto& st) { return Add(path, st); }));
     }
-    MAINSTAY_RETURN_IF_ERROR(WriteFd(out_.get(), absl::StrCat("E ", crc_, "\n"), path_));
-    return fsync(out_.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "syncing", path_);
+    return WriteFd(out_.get(), absl::StrCat("E ", crc_, "\n"), path_);
   }
 
  private:
   absl::Status FindLinked() {
-    MAINSTAY_ASSIGN_OR_RETURN(const int major, DataDir(former_, "").Major());
-    for (const char* top : {"base", "global", "pg_tblspc"}) {
-      MAINSTAY_RETURN_IF_ERROR(WalkData(former_, major, top, [this](const auto& path, const auto& st) {
-        if (S_ISREG(st.st_mode) && st.st_nlink > 1) linked_[{st.st_dev, st.st_ino}] = path;
-        return absl::OkStatus();
-      }));
-    }
-    return absl::OkStatus();
+    return WalkTables(former_, [this](const auto& path, const auto& st) {
+      if (st.st_nlink > 1) linked_[{st.st_dev, st.st_ino}] = path;
+      return absl::OkStatus();
+    });
   }
 
   absl::Status Put(absl::string_view bytes) {
@@ -117,6 +123,7 @@ class KitWriter {
     if (former == linked_.end()) return AddFile(path, static_cast<uint64_t>(st.st_size));
     // A standby has no rows of an unlogged table.
     if (Exists(absl::StrCat(upgraded_, "/", MainFork(path), "_init"))) return absl::OkStatus();
+    if (changed_.contains(former->second)) return AddFile(path, static_cast<uint64_t>(st.st_size));
     return Put(absl::StrCat("L ", path, " ", former->second, "\n"));
   }
 
@@ -142,6 +149,7 @@ class KitWriter {
     return absl::OkStatus();
   }
 
+  const std::map<std::string, uint64_t>& changed_;
   const std::string former_, upgraded_, path_;
   const std::string zeros_ = std::string(kKitPiece, '\0');
   std::map<std::pair<dev_t, ino_t>, std::string> linked_;
@@ -163,7 +171,6 @@ class KitApplier : public KitVisitor {
     for (const Tablespace& t : own) {
       const std::string link = absl::StrCat(full, "/", t.oid);
       if (symlink(t.folder.c_str(), link.c_str()) != 0) return ErrnoStatus(errno, "linking", link);
-      made_.push_back(t.folder);
     }
     return absl::OkStatus();
   }
@@ -177,8 +184,6 @@ class KitApplier : public KitVisitor {
   }
 
   absl::Status File(const std::string& path, uint64_t size) override {
-    // Only a hint: Sync then finds the file written, instead of waiting for each in turn.
-    if (file_.valid()) sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WRITE);
     file_path_ = Made(path);
     file_.reset(open(file_path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (!file_.valid()) return ErrnoStatus(errno, "creating", file_path_);
@@ -188,16 +193,10 @@ class KitApplier : public KitVisitor {
 
   absl::Status Bytes(absl::string_view bytes) override { return WriteFd(file_.get(), bytes, file_path_); }
 
-  absl::Status Sync() {
-    for (const std::string& path : made_) MAINSTAY_RETURN_IF_ERROR(SyncPath(path));
-    return SyncDir(upgraded_);
-  }
-
  private:
-  std::string Made(const std::string& path) { return made_.emplace_back(absl::StrCat(upgraded_, "/", path)); }
+  std::string Made(const std::string& path) const { return absl::StrCat(upgraded_, "/", path); }
 
   const std::string former_, upgraded_;
-  std::vector<std::string> made_;
   UniqueFd file_;
   std::string file_path_;
 };
@@ -232,8 +231,50 @@ absl::StatusOr<KitHeader> ParseKitHeader(absl::string_view head) {
   return header;
 }
 
-absl::Status WriteKit(const KitHeader& header, const std::string& former, const std::string& upgraded) {
-  return KitWriter(former, upgraded).Write(header);
+absl::StatusOr<TableFiles> TableFiles::Read(const std::string& data_dir) {
+  TableFiles out;
+  MAINSTAY_RETURN_IF_ERROR(WalkTables(data_dir, [&out](const auto& path, const auto& st) {
+    out.files_[path] = {static_cast<uint64_t>(st.st_size), st.st_mtim.tv_sec, st.st_mtim.tv_nsec,
+                        st.st_nlink > 1};
+    return absl::OkStatus();
+  }));
+  return out;
+}
+
+bool TableFiles::HasCoarseTimes() const {
+  int64_t newest = 0;
+  for (const auto& [path, file] : files_) newest = std::max(newest, file.modified_s);
+  return std::any_of(files_.begin(), files_.end(), [newest](const auto& entry) {
+    return entry.second.modified_ns == 0 && entry.second.modified_s >= newest - 2;
+  });
+}
+
+std::map<std::string, uint64_t> TableFiles::LinkedAndChangedSince(const TableFiles& before) const {
+  std::map<std::string, uint64_t> out;
+  for (const auto& [path, file] : files_) {
+    const auto was = before.files_.find(path);
+    const bool same = was != before.files_.end() && was->second.size == file.size &&
+                      was->second.modified_s == file.modified_s &&
+                      was->second.modified_ns == file.modified_ns;
+    if (file.linked && !same) out[path] = file.size;
+  }
+  return out;
+}
+
+std::set<uint32_t> TableFiles::Numbers() const {
+  constexpr uint32_t kFirstOfUsers = 16384;
+  std::set<uint32_t> out;
+  for (const auto& [path, file] : files_) {
+    uint32_t number = 0;
+    if (absl::SimpleAtoi(path.substr(path.rfind('/') + 1), &number) && number >= kFirstOfUsers)
+      out.insert(number);
+  }
+  return out;
+}
+
+absl::Status WriteKit(const KitHeader& header, const std::string& former, const std::string& upgraded,
+                      const std::map<std::string, uint64_t>& changed) {
+  return KitWriter(former, upgraded, changed).Write(header);
 }
 
 absl::Status ReadKit(FILE* kit, KitVisitor* visitor) {
@@ -268,9 +309,7 @@ absl::Status ApplyKit(const std::string& former, const std::string& upgraded) {
   const Stream kit(fopen(path.c_str(), "rbe"), &fclose);
   if (kit == nullptr) return ErrnoStatus(errno, "opening", path);
   KitApplier applier(former, upgraded);
-  MAINSTAY_RETURN_IF_ERROR(ReadKit(kit.get(), &applier));
-  MAINSTAY_RETURN_IF_ERROR(SyncPath(path));
-  return applier.Sync();
+  return ReadKit(kit.get(), &applier);
 }
 
 }  // namespace mainstay::engine::postgres

@@ -1,5 +1,5 @@
 // The kit with which a standby upgrades its own data instead of copying the primary's: everything that
-// `pg_upgrade --link` has written, and the list of the files that it has linked. Its size depends on the number of
+// `pg_upgrade --link` has written, and the list of the files that it has linked and left unchanged. Its size depends on the number of
 // databases and tables, not on their rows.
 //
 //   mainstay-kit 1 FORMER_ID SYSTEM_ID CHECKPOINT END
@@ -12,6 +12,8 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <map>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -31,8 +33,29 @@ struct KitHeader {
 // `head`: the kit's first bytes. DataLoss: it is none.
 absl::StatusOr<KitHeader> ParseKitHeader(absl::string_view head);
 
-// Writes `upgraded`/mainstay.kit. No server may have opened `upgraded` since pg_upgrade.
-absl::Status WriteKit(const KitHeader& header, const std::string& former, const std::string& upgraded);
+// The files of the tables and indexes of stopped data, by which a later write shows.
+class TableFiles {
+ public:
+  static absl::StatusOr<TableFiles> Read(const std::string& data_dir);
+  // The newest files have times in whole seconds, so a write within two seconds might not change them.
+  bool HasCoarseTimes() const;
+  // Path -> size, of the files that are linked now and are new or were written since `before`.
+  std::map<std::string, uint64_t> LinkedAndChangedSince(const TableFiles& before) const;
+  std::set<uint32_t> Numbers() const;  // the relfilenodes of the user's relations
+
+ private:
+  struct File {
+    uint64_t size = 0;
+    int64_t modified_s = 0, modified_ns = 0;
+    bool linked = false;
+  };
+  std::map<std::string, File> files_;
+};
+
+// Writes `upgraded`/mainstay.kit. No server may have opened `upgraded` since pg_upgrade. The files of `former` that have
+// `changed` since its shutdown checkpoint differ from a standby's, so the kit holds their bytes.
+absl::Status WriteKit(const KitHeader& header, const std::string& former, const std::string& upgraded,
+                      const std::map<std::string, uint64_t>& changed);
 
 // What a kit holds. Paths are relative, and cannot leave the directory except through pg_tblspc.
 class KitVisitor {
@@ -46,7 +69,8 @@ class KitVisitor {
 // DataLoss: the kit is damaged, which may show only at its end.
 absl::Status ReadKit(FILE* kit, KitVisitor* visitor);
 
-// Fills `upgraded` from its mainstay.kit and the files of `former`, durably. `former` stays as it is.
+// Fills `upgraded` from its mainstay.kit and the files of `former`, which stays as it is.
+// Neither this nor WriteKit syncs: one SyncData is faster than an fsync of each file.
 absl::Status ApplyKit(const std::string& former, const std::string& upgraded);
 
 }  // namespace mainstay::engine::postgres

@@ -37,6 +37,8 @@ constexpr bool HasSystemIdInManifest(int major) { return major >= 17; }
 constexpr bool HasTransactionTimeout(int major) { return major >= 17; }
 // Event triggers for logins, and event_triggers, which switches them off (17).
 constexpr bool HasLoginTriggers(int major) { return major >= 17; }
+// The collation provider builtin, with PostgreSQL's own Unicode tables (17).
+constexpr bool HasBuiltinCollations(int major) { return major >= 17; }
 // allow_alter_system (17).
 constexpr bool CanRefuseAlterSystem(int major) { return major >= 17; }
 // pg_upgrade keeps the state of the subscriptions of such a server (17).

@@ -10,8 +10,9 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/datadir/slot_plan.h"
 #include "lib/engine/postgres/datadir/upgrade_files.h"
-#include "lib/engine/postgres/upgrader.h"
+#include "lib/engine/postgres/upgrade/upgrader.h"
 #include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
@@ -98,6 +99,7 @@ absl::Status Upgrader::StopAt(const KitHeader& kit, MonoTime deadline) {
 
 // Only the primary's settings were rehearsed. If the new version refuses this member's, it takes those, as a clone does.
 absl::Status Upgrader::MendSettings(Connection* session, MonoTime deadline) {
+  deadline = std::min(deadline, BootClock().Now() + std::chrono::minutes(1));
   shim::ToolRequest request;
   request.tool = shim::Tool::kPostgresC;
   request.args = {"-D", dir_.Upgraded(), "-C", "port"};
@@ -126,7 +128,7 @@ absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, M
     return absl::FailedPreconditionError(absl::StrCat("the programs of PostgreSQL ", major, " are gone"));
   if (dir_.Has(Marker::kRewinding)) return absl::FailedPreconditionError("they are half rewound");
   MAINSTAY_ASSIGN_OR_RETURN(const std::string head, ReadPrimarysFile(session, kKitName, 0, 256, deadline));
-  if (head.empty()) return absl::FailedPreconditionError("the primary no longer has the kit of the upgrade");
+  if (head.empty()) return absl::FailedPreconditionError("the primary has no kit of the upgrade");
   MAINSTAY_ASSIGN_OR_RETURN(const KitHeader kit, ParseKitHeader(head));
   if (kit.former_id != dir_.SystemId().value_or("") || kit.system_id != target.cluster_id)
     return absl::FailedPreconditionError("the primary's kit is of another upgrade");
@@ -158,6 +160,12 @@ absl::Status Upgrader::Follow(const election::EngineRequest& op, MonoTime deadli
     return follower_.Follow(op.leader, op.epoch, target.cluster_id, deadline);
   std::unique_ptr<Connection> session;
   MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, AwaitPrimary(target, &session, deadline));
+  // The primary has refused the upgrade for those that it knew.
+  for (const SlotFile& slot : SlotsOnDisk(dir_.path())) {
+    if (slot.logical)
+      Log(LogLevel::kWarn, "postgres", "the change of the major version drops a logical slot",
+          {{"slot", slot.name}});
+  }
   const absl::Status linked = LinkOwnFiles(session.get(), target, deadline);
   board_.SetActivity("");
   if (linked.ok()) {

@@ -1,4 +1,4 @@
-#include "lib/engine/postgres/upgrade_background.h"
+#include "lib/engine/postgres/upgrade/background.h"
 
 #include <algorithm>
 #include <mutex>
@@ -15,7 +15,8 @@
 #include "lib/engine/postgres/datadir/volumes.h"
 #include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/sql/traits.h"
-#include "lib/engine/postgres/upgrade_tools.h"
+#include "lib/engine/postgres/upgrade/repair.h"
+#include "lib/engine/postgres/upgrade/tools.h"
 #include "lib/engine/postgres/wal/controldata.h"
 
 namespace mainstay::engine::postgres {
@@ -30,13 +31,19 @@ constexpr int kRehearsalAttempts = 3;
 constexpr char kRehearsalSettings[] =
     "shared_buffers = 32MB\nhuge_pages = off\nfsync = off\nfull_page_writes = off\n"
     "checkpoint_timeout = 30s\n";
-constexpr uint64_t kLeastRehearsalWal = 32 << 20;
+constexpr size_t kMaxRehearsalOutput = 256 << 10;
+constexpr Duration kLongestUpgrade = hours(5);  // the election waits longer
 
 // One attempt, in <data>.mainstay.rehearsal.
 class RehearsalRun {
  public:
-  RehearsalRun(const Options& options, shim::Client* shim, const Canceller& stop)
-      : options_(options), data_(options.data_dir, options.member), shim_(shim), stop_(stop) {}
+  RehearsalRun(const Options& options, shim::Client* shim, const Canceller& stop,
+               std::vector<election::Member> members)
+      : options_(options),
+        data_(options.data_dir, options.member),
+        shim_(shim),
+        stop_(stop),
+        members_(std::move(members)) {}
 
   absl::Status Run() {
     shim_->ClearCancel();
@@ -54,17 +61,21 @@ class RehearsalRun {
     MAINSTAY_ASSIGN_OR_RETURN(
         survey_, SurveyForUpgrade({options_, options_.socket_dir, options_.port, from_}, stop_, deadline_));
     if (!survey_.problems.empty()) return absl::OkStatus();
-    // The catalogs, their dump and the kit; and WAL, which passes its limit while a checkpoint runs.
-    const uint64_t room = 3 * survey_.catalog_bytes + 2 * WalLimit() + (64 << 20);
-    MAINSTAY_RETURN_IF_ERROR(CheckRoom({{dir_, room}}));
+    MAINSTAY_RETURN_IF_ERROR(CheckRoom(RoomForUpgrade(survey_.sizes, data_.path())));
     if (!Exists(data_.Upgraded())) MAINSTAY_RETURN_IF_ERROR(CheckTablespacesFree(data_, to_));
     const absl::Status rehearsed = Restore();
     const absl::Status removed = RemovePath(dir_, deadline_);
-    return rehearsed.ok() ? removed : rehearsed;
+    MAINSTAY_RETURN_IF_ERROR(rehearsed);
+    MAINSTAY_RETURN_IF_ERROR(removed);
+    // Leaves little for the sync during the outage, which also writes what others have on the volume.
+    MAINSTAY_RETURN_IF_ERROR(SyncData(data_.path()));
+    // Last, since the upgrade follows at once.
+    return survey_.slots_on_standbys ? CheckOthersSlots(options_, members_, stop_, deadline_)
+                                     : absl::OkStatus();
   }
 
   // `status`: of Run.
-  Rehearsal Report(const absl::Status& status) const {
+  Rehearsal Report(const absl::Status& status, int overruns) const {
     Rehearsal out;
     out.passed = status.ok() && survey_.problems.empty();
     if (!status.ok()) absl::StrAppend(&out.report, "problem: ", status.message(), "\n");
@@ -75,91 +86,64 @@ class RehearsalRun {
       absl::StrAppend(&out.report, "The rehearsal on ", options_.member, " failed; nothing was changed.");
       return out;
     }
+    out.limit =
+        std::min<Duration>(kLongestUpgrade, (3 * Outage() + seconds(30)) * (1 << std::min(overruns, 10)));
     absl::StrAppend(&out.report, "The upgrade from PostgreSQL ", from_, " to ", to_, " was rehearsed on ",
                     options_.member, ". Writes would stop for about ",
-                    std::chrono::ceil<seconds>(Outage()).count(), " s.");
+                    std::chrono::ceil<seconds>(Outage()).count(), " s. If it took ",
+                    std::chrono::ceil<seconds>(out.limit).count(), " s, version ", from_,
+                    " would serve again.");
     return out;
   }
 
   const UpgradeSurvey& survey() const { return survey_; }
 
  private:
-  uint64_t WalLimit() const { return std::max<uint64_t>(2 * survey_.wal_segment, kLeastRehearsalWal); }
-
   absl::Status Restore() {
     const MonoTime began = BootClock().Now();
-    const std::string settings =
-        absl::StrCat(kRehearsalSettings, "max_wal_size = ", WalLimit() >> 20, "MB\n");
-    MAINSTAY_RETURN_IF_ERROR(InitForUpgrade(shim_, options_, survey_, to_, dir_, settings, deadline_));
+    MAINSTAY_RETURN_IF_ERROR(
+        InitForUpgrade(shim_, options_, survey_, to_, dir_, kRehearsalSettings, deadline_));
     std::string seen;
     std::optional<absl::Status> compared;
     const auto on_output = [&](int stream, absl::string_view text) {
       if (stream != 1 || compared) return;
-      seen =
-          absl::StrCat(absl::string_view(seen).substr(seen.size() - std::min<size_t>(seen.size(), 16)), text);
+      absl::StrAppend(&seen, text);
+      if (seen.size() > kMaxRehearsalOutput) seen.erase(0, seen.size() - kMaxRehearsalOutput);
       if (!absl::EndsWith(seen, "\nrestored\n")) return;
       took_ = BootClock().Now() - began;
       const std::string sockets = Postmaster::IsolatedSocketDir(options_);
-      compared = CompareRehearsed({options_, sockets, ScratchPort(options_), to_}, from_, stop_, deadline_,
-                                  &survey_);
+      compared =
+          CompareRehearsed({options_, sockets, ScratchPort(options_), to_}, dir_, stop_, deadline_, &survey_);
       shim_->Cancel();
     };
     const auto result =
         shim_->RunTool(UpgradeRequest(shim::Tool::kRehearse, options_, dir_), on_output, deadline_);
-    if (compared) return *compared;
+    for (const std::string& warning : UpgradeWarnings(seen.substr(0, seen.rfind("\nchecked\n")), dir_))
+      survey_.notes.push_back(absl::StrCat("pg_upgrade warns: ", warning, "."));
+    if (compared) {
+      MAINSTAY_RETURN_IF_ERROR(*compared);
+      MAINSTAY_ASSIGN_OR_RETURN(copying_, TimeToCopyAndLink(survey_.sizes, dir_));
+      return absl::OkStatus();
+    }
     MAINSTAY_RETURN_IF_ERROR(UpgradeFailure(result, dir_));
     return absl::AbortedError("it ended before the schema was restored");
   }
 
   // pg_upgrade restarts its servers, freezes the catalogs and syncs, which the rehearsal does not; the stop and the
   // start come on top. `./dev bench --upgrade` compares this with the outage.
-  Duration Outage() const { return took_ * 2 + seconds(1); }
+  Duration Outage() const { return took_ * 2 + copying_ + seconds(1); }
 
   const Options& options_;
   const DataDir data_;
   const std::string dir_ = data_.Rehearsal();
   shim::Client* const shim_;
   const Canceller& stop_;
+  const std::vector<election::Member> members_;
   const MonoTime deadline_ = BootClock().Now() + kRehearsalTimeout;
   int from_ = 0, to_ = 0;
   UpgradeSurvey survey_;
-  Duration took_{};
+  Duration took_{}, copying_{};
 };
-
-// Waits for the tables that were locked. The upgrade has reset the counters, so autovacuum would not catch up.
-absl::Status AnalyzeSkipped(Connection* session, MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(session->Query("SET lock_timeout = 0", {}, deadline).status());
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows skipped,
-                            session->Query("SELECT format('ANALYZE %s', relid::regclass) FROM "
-                                           "pg_stat_user_tables JOIN pg_class c ON c.oid = relid "
-                                           "WHERE last_analyze IS NULL AND relpersistence <> 't'",
-                                           {}, deadline));
-  for (int row = 0; row < skipped.size(); ++row) {
-    const absl::Status status = session->Query(skipped.text(row, 0).c_str(), {}, deadline).status();
-    if (SqlState(status) != "42P01") MAINSTAY_RETURN_IF_ERROR(status);  // dropped meanwhile
-  }
-  return absl::OkStatus();
-}
-
-// Rough statistics first, for all databases: without any, the planner may choose plans that take minutes.
-absl::Status AnalyzeAll(const Options& options, int major, const Canceller& stop) {
-  const MonoTime deadline = BootClock().Now() + hours(24);
-  const LocalServer server{options, options.socket_dir, options.port, major};
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> databases, server.Databases(stop, deadline));
-  Connection session(&stop);
-  for (const bool rough : {true, false}) {
-    if (rough && UpgradeKeepsStatistics(major)) continue;
-    for (const std::string& database : databases) {
-      MAINSTAY_RETURN_IF_ERROR(server.Connect(&session, database, deadline));
-      if (rough)
-        MAINSTAY_RETURN_IF_ERROR(session.Query("SET default_statistics_target = 1", {}, deadline).status());
-      MAINSTAY_RETURN_IF_ERROR(session.Query("ANALYZE (SKIP_LOCKED)", {}, deadline).status());
-      if (!rough) MAINSTAY_RETURN_IF_ERROR(AnalyzeSkipped(&session, deadline));
-    }
-  }
-  Log(LogLevel::kInfo, "postgres", "the upgraded databases are analyzed");
-  return Remove(options.data_dir + kAnalyzeFile);
-}
 
 }  // namespace
 
@@ -167,13 +151,21 @@ struct UpgradeBackground::Shared {
   explicit Shared(const std::string& socket) : shim(socket) {}
   Canceller stop;
   shim::Client shim;  // of the rehearsal
+  std::mutex table_lock;
+  Reindexer reindexer{stop, table_lock};  // of its thread
 
   std::mutex mutex;  // guards what follows
+  std::vector<election::Member> members;
+  int overruns = 0;
   Rehearsal rehearsal;
   std::optional<UpgradeSurvey> passed;
   bool analyzes = false;
   absl::Status analyzed;
   Backoff analyze_backoff{seconds(10), std::chrono::minutes(10)};
+  bool reindexes = false;
+  std::optional<std::vector<std::string>> stale;  // absent: not known
+  absl::Status reindexed;
+  MonoTime next_reindex;
 };
 
 UpgradeBackground::UpgradeBackground(const Options& options)
@@ -184,20 +176,37 @@ UpgradeBackground::~UpgradeBackground() {
   shared_->shim.Cancel();
   rehearsing_.Join(seconds(3));
   analyzing_.Join(seconds(1));
+  reindexing_.Join(seconds(1));
+}
+
+void UpgradeBackground::SetMembers(std::vector<election::Member> members) {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->members = std::move(members);
+}
+
+std::vector<election::Member> UpgradeBackground::Members() const {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  return shared_->members;
+}
+
+void UpgradeBackground::NoteOverrun() {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  shared_->overruns++;
 }
 
 void UpgradeBackground::Rehearse() {
   const std::lock_guard<std::mutex> lock(shared_->mutex);
   if (std::exchange(shared_->rehearsal.running, true)) return;
   rehearsing_.Join();  // it has let go of the mutex for the last time
-  rehearsing_ = BoundedThread("rehearsal", [shared = shared_, options = options_] {
+  rehearsing_ = BoundedThread("rehearsal", [shared = shared_, options = options_, members = shared_->members,
+                                            overruns = shared_->overruns] {
     for (int attempt = 1;; ++attempt) {
-      RehearsalRun run(options, &shared->shim, shared->stop);
+      RehearsalRun run(options, &shared->shim, shared->stop, members);
       const absl::Status status = run.Run();
       if (absl::IsAborted(status) && attempt < kRehearsalAttempts &&
           shared->stop.Sleep(seconds(attempt * 2), MonoTime::Never()).ok())
         continue;
-      Rehearsal ended = run.Report(status);
+      Rehearsal ended = run.Report(status, overruns);
       Log(ended.passed ? LogLevel::kInfo : LogLevel::kWarn, "postgres", "the upgrade was rehearsed",
           {{"report", ended.report}});
       const std::lock_guard<std::mutex> guard(shared->mutex);
@@ -225,13 +234,44 @@ absl::Status UpgradeBackground::Analyze(int major) {
   shared_->analyzes = true;
   analyzing_.Join();
   analyzing_ = BoundedThread("analyze", [shared = shared_, options = options_, major] {
-    const absl::Status status = AnalyzeAll(options, major, shared->stop);
+    const absl::Status status =
+        AnalyzeUpgraded({options, options.socket_dir, options.port, major}, shared->stop, shared->table_lock);
     const std::lock_guard<std::mutex> guard(shared->mutex);
     shared->analyzes = false;
     shared->analyzed = status;
     if (!status.ok()) shared->analyze_backoff.Failed(BootClock().Now());
   });
   return shared_->analyzed;
+}
+
+UpgradeBackground::Reindexing UpgradeBackground::Reindex(int major, bool primary) {
+  const std::lock_guard<std::mutex> lock(shared_->mutex);
+  if (!shared_->reindexes && BootClock().Now() >= shared_->next_reindex) {
+    shared_->reindexes = true;
+    reindexing_.Join();
+    reindexing_ = BoundedThread("reindex", [shared = shared_, options = options_, major, primary] {
+      const MonoTime began = BootClock().Now();
+      std::optional<Duration> listing;
+      const absl::Status status = shared->reindexer.Run(
+          {options, options.socket_dir, options.port, major}, primary && options.reindex_after_upgrade,
+          [&](std::vector<std::string> warnings) {
+            if (!listing) listing = BootClock().Now() - began;
+            const std::lock_guard<std::mutex> guard(shared->mutex);
+            shared->stale = std::move(warnings);
+          });
+      const bool done = !Exists(absl::StrCat(options.data_dir, "/", kRepairName));
+      const std::lock_guard<std::mutex> guard(shared->mutex);
+      shared->reindexes = false;
+      shared->reindexed = done ? absl::OkStatus() : status;
+      // With upgrade.reindex: manual this may go on for weeks, so it takes a twentieth of the time at most.
+      shared->next_reindex =
+          done ? MonoTime() : BootClock().Now() + seconds(5) + 20 * listing.value_or(Duration{});
+      if (done) shared->stale.reset();
+    });
+  }
+  return {shared_->stale.value_or(std::vector<std::string>{
+              "It is not known yet which indexes the upgrade has made stale, so queries may miss rows."}),
+          shared_->reindexed};
 }
 
 }  // namespace mainstay::engine::postgres

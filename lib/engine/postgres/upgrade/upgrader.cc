@@ -1,7 +1,10 @@
-#include "lib/engine/postgres/upgrader.h"
+#include "lib/engine/postgres/upgrade/upgrader.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
@@ -10,9 +13,15 @@
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/upgrade_files.h"
 #include "lib/engine/postgres/datadir/wal_volume.h"
-#include "lib/engine/postgres/upgrade_tools.h"
+#include "lib/engine/postgres/upgrade/tools.h"
 
 namespace mainstay::engine::postgres {
+namespace {
+
+// Writes stop while the kit is written. With more than this, the standbys clone instead.
+constexpr uint64_t kMaxChangedBytesInKit = 256 << 20;
+
+}  // namespace
 
 Upgrader::Upgrader(const Instance& instance, ControlSession& control, ConfStore& conf, WalPosition& wal,
                    PrimaryClient& leader, Postmaster& postmaster, Follower& follower)
@@ -47,23 +56,75 @@ absl::Status Upgrader::Begin(int major, MonoTime deadline) {
   return CheckTablespacesFree(dir_, major);
 }
 
-absl::Status Upgrader::RunPgUpgrade(int major, MonoTime deadline) {
-  const std::optional<UpgradeSurvey> survey = background_.Passed();
-  if (!survey) return absl::FailedPreconditionError("the upgrade has not passed a rehearsal");
+absl::StatusOr<std::vector<std::string>> Upgrader::RunPgUpgrade(const UpgradeSurvey& survey, int major,
+                                                                MonoTime deadline) {
   for (const SlotFile& slot : SlotsOnDisk(dir_.path())) {
     if (slot.logical)
       return absl::FailedPreconditionError(
           absl::StrCat("the logical slot ", slot.name, " would be lost: drop it"));
   }
+  if (survey.slots_on_standbys)
+    MAINSTAY_RETURN_IF_ERROR(CheckOthersSlots(options_, background_.Members(), canceller_, deadline));
   MAINSTAY_RETURN_IF_ERROR(Begin(major, deadline));
-  MAINSTAY_RETURN_IF_ERROR(InitForUpgrade(&shim_, options_, *survey, major, dir_.Upgraded(), "", deadline));
+  MAINSTAY_RETURN_IF_ERROR(InitForUpgrade(&shim_, options_, survey, major, dir_.Upgraded(), "", deadline));
   // PostgreSQL 17.0 to 17.5 do not start for pg_upgrade under a limit. The next start writes this file anew.
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, ReadFile(dir_.In(kConfName), kMaxConfBytes));
   MAINSTAY_RETURN_IF_ERROR(
       AtomicWriteFile(dir_.In(kConfName), conf + "max_slot_wal_keep_size = -1\n", {.mode = 0600}));
-  return UpgradeFailure(
-      shim_.RunTool(UpgradeRequest(shim::Tool::kUpgrade, options_, dir_.Upgraded()), nullptr, deadline),
-      dir_.Upgraded());
+  const absl::StatusOr<shim::ToolResult> result =
+      shim_.RunTool(UpgradeRequest(shim::Tool::kUpgrade, options_, dir_.Upgraded()), nullptr, deadline);
+  MAINSTAY_RETURN_IF_ERROR(UpgradeFailure(result, dir_.Upgraded()));
+  return UpgradeWarnings(absl::StrCat(result->out, "\n\n", result->err), dir_.Upgraded());
+}
+
+absl::Status Upgrader::WriteRepairs(int former_version, std::vector<std::string> warnings) {
+  for (const std::string& warning : warnings)
+    Log(LogLevel::kWarn, "postgres", "pg_upgrade warns", {{"warning", warning}});
+  // The status names the objects of this one for as long as each is stale.
+  std::erase_if(warnings,
+                [](const std::string& w) { return absl::StrContains(w, "a new version of Unicode"); });
+  MAINSTAY_ASSIGN_OR_RETURN(const TableFiles files, TableFiles::Read(dir_.Upgraded()));
+  Repairs repairs{former_version, files.Numbers(), std::move(warnings)};
+  if (Exists(dir_.In(kRepairName))) {  // the last upgrade's are not done yet
+    MAINSTAY_ASSIGN_OR_RETURN(const Repairs earlier, LoadRepairs(dir_.path()));
+    repairs.former_version = earlier.former_version;
+    repairs.warnings.insert(repairs.warnings.end(), earlier.warnings.begin(), earlier.warnings.end());
+  }
+  return AtomicWriteFile(absl::StrCat(dir_.Upgraded(), "/", kRepairName), FormatRepairs(repairs),
+                         {.mode = 0600});
+}
+
+// A standby's files equal these as they were at the shutdown checkpoint. The shim keeps triggers and workers from
+// writing after that, but a preloaded library still could. So the kit links only files that are seen to be unchanged.
+absl::StatusOr<std::string> Upgrader::MakeUpgraded(const ControlData& former, const TableFiles& before,
+                                                   int major, MonoTime deadline) {
+  const std::optional<UpgradeSurvey> survey = background_.Passed();
+  if (!survey) return absl::FailedPreconditionError("the upgrade has not passed a rehearsal");
+  const std::string dir = dir_.Upgraded();
+  if (options_.keep_last_wal) MAINSTAY_RETURN_IF_ERROR(options_.keep_last_wal(deadline));
+  if (before.HasCoarseTimes()) MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::seconds(2), deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(std::vector<std::string> warnings, RunPgUpgrade(*survey, major, deadline));
+  MAINSTAY_RETURN_IF_ERROR(EnableAgain(dir_));
+  MAINSTAY_RETURN_IF_ERROR(RemoveUpgradeOutput(dir, deadline));
+  MAINSTAY_RETURN_IF_ERROR(WriteRepairs(survey->version, std::move(warnings)));
+  MAINSTAY_ASSIGN_OR_RETURN(const TableFiles after, TableFiles::Read(dir_.path()));
+  const std::map<std::string, uint64_t> changed = after.LinkedAndChangedSince(before);
+  uint64_t bytes = 0;
+  for (const auto& [path, size] : changed) bytes += size;
+  if (!changed.empty()) {
+    Log(LogLevel::kWarn, "postgres",
+        bytes <= kMaxChangedBytesInKit
+            ? "something wrote into tables during pg_upgrade: the standbys get those files from the primary"
+            : "something wrote into large tables during pg_upgrade: the standbys clone the primary",
+        {{"files", changed.size()}, {"first", changed.begin()->first}, {"bytes", bytes}});
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(std::string id, DataDir(dir, options_.member).SystemId());
+  if (bytes <= kMaxChangedBytesInKit) {
+    MAINSTAY_RETURN_IF_ERROR(
+        WriteKit({former.system_id, id, former.checkpoint, former.CleanEnd()}, dir_.path(), dir, changed));
+  }
+  MAINSTAY_RETURN_IF_ERROR(Finish(deadline));
+  return id;
 }
 
 // Makes <data>.mainstay.upgrade this member's, as for a clone.
@@ -78,6 +139,8 @@ absl::Status Upgrader::Finish(MonoTime deadline, const std::function<absl::Statu
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
   if (last_check) MAINSTAY_RETURN_IF_ERROR(last_check());
   MAINSTAY_RETURN_IF_ERROR(Touch(dir + kAnalyzeFile));
+  // pg_upgrade syncs before the last start of the new server, which runs with fsync = off.
+  MAINSTAY_RETURN_IF_ERROR(SyncData(dir));
   MAINSTAY_RETURN_IF_ERROR(Touch(dir + kUpgradedFile));
   return SyncDir(DirName(dir));
 }
@@ -90,23 +153,30 @@ absl::StatusOr<std::string> Upgrader::Upgrade(MonoTime deadline) {
     return absl::FailedPreconditionError(absl::StrCat(
         "only a primary that was stopped cleanly can be upgraded; these data are '", former.state, "'"));
   }
+  MAINSTAY_ASSIGN_OR_RETURN(const TableFiles before, TableFiles::Read(dir_.path()));
   board_.SetActivity(absl::StrCat("upgrading to PostgreSQL ", state.next_major));
-  const auto make = [&]() -> absl::StatusOr<std::string> {
-    const std::string dir = dir_.Upgraded();
-    if (options_.keep_last_wal) MAINSTAY_RETURN_IF_ERROR(options_.keep_last_wal(deadline));
-    MAINSTAY_RETURN_IF_ERROR(RunPgUpgrade(state.next_major, deadline));
-    MAINSTAY_RETURN_IF_ERROR(EnableAgain(dir_));
-    for (const char* advice : {"/delete_old_cluster.sh", "/update_extensions.sql"})
-      MAINSTAY_RETURN_IF_ERROR(Remove(dir + advice));
-    MAINSTAY_ASSIGN_OR_RETURN(std::string id, DataDir(dir, options_.member).SystemId());
-    MAINSTAY_RETURN_IF_ERROR(
-        WriteKit({former.system_id, id, former.checkpoint, former.CleanEnd()}, dir_.path(), dir));
-    MAINSTAY_RETURN_IF_ERROR(Finish(deadline));
-    return id;
-  };
-  absl::StatusOr<std::string> id = make();
+  const Duration limit = background_.LastRehearsal().limit;
+  const MonoTime until = std::min(deadline, BootClock().Now() + limit);
+  absl::StatusOr<std::string> id = MakeUpgraded(former, before, state.next_major, until);
   board_.SetActivity("");
+  const bool late = BootClock().Now() >= until;
+  if (late) background_.NoteOverrun();
   if (id.ok() || absl::IsCancelled(id.status())) return id;
+  std::string failure(id.status().message());
+  if (late) {
+    absl::StrAppend(&failure, "; the limit was ", std::chrono::ceil<std::chrono::seconds>(limit).count(),
+                    " s, and the next attempt gets twice as long");
+  }
+  // The WAL of the new version is discarded, so no standby learns what that wrote through the links.
+  const absl::StatusOr<TableFiles> after = TableFiles::Read(dir_.path());
+  if (const auto changed = after.value_or(before).LinkedAndChangedSince(before); !changed.empty()) {
+    absl::StrAppend(
+        &failure, "; something wrote into ", changed.begin()->first,
+        " meanwhile, so this member may differ from its standbys: switch over, and run `mainstay reinit ",
+        options_.member, "`");
+  }
+  if (!after.ok()) absl::StrAppend(&failure, "; ", after.status().message());
+  id = absl::Status(id.status().code(), failure);
   // On a full volume the former version could not open again.
   absl::Status undone = GiveUp(deadline);
   if (undone.ok()) undone = RemoveOtherMajor(dir_, dir_.Upgraded(), deadline);
@@ -153,6 +223,14 @@ absl::Status Upgrader::RemoveLeftovers(const election::DbReport& report, MonoTim
 
 void Upgrader::Upkeep(const election::DbReport& report, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
+  if (repairing_ || now >= next_upkeep_) {
+    repairing_ = Exists(dir_.In(kRepairName));
+    UpgradeBackground::Reindexing state;
+    if (repairing_) state = background_.Reindex(binaries_.ConfMajor(), report.writable);
+    if (!report.writable) state = {};  // the primary warns
+    board_.SetProblems(StatusBoard::Topic::kUpgrade, std::move(state.warnings));
+    board_.Track("The indexes that the upgrade has made stale cannot be checked or rebuilt", state.status);
+  }
   if (now < next_upkeep_) return;
   const absl::Status removed =
       RemoveLeftovers(report, std::min(deadline, now + std::chrono::milliseconds(200)));

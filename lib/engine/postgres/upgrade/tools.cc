@@ -1,4 +1,4 @@
-#include "lib/engine/postgres/upgrade_tools.h"
+#include "lib/engine/postgres/upgrade/tools.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -22,6 +22,7 @@
 #include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/sql/risks.h"
 #include "lib/engine/postgres/sql/traits.h"
+#include "lib/engine/postgres/sql/upgrade_output.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -93,11 +94,19 @@ std::string RestoreFailure(absl::string_view err, const std::string& dir) {
       " Take the newest minor release of the new version. If you have it, change or drop that object.");
 }
 
+std::string LastStep(absl::string_view out) {
+  out = absl::StripTrailingAsciiWhitespace(out);
+  return out.empty() ? ""
+                     : absl::StrCat(", at \"", Cut(Squeezed(out.substr(out.rfind('\n') + 1)), 200), "\"");
+}
+
 absl::Status Interruption(const absl::StatusOr<shim::ToolResult>& result) {
   if (shim::RefusalCode(result.status()) == shim::wire::Code::kBusy)
     return absl::AbortedError("the shim is busy with another program, such as a dump");
   if (!result.ok()) return result.status();
   if (result->end == shim::ToolEnd::kExited) return absl::OkStatus();
+  if (result->end == shim::ToolEnd::kDeadline)
+    return absl::DeadlineExceededError(absl::StrCat("it did not end in time", LastStep(result->out)));
   return absl::AbortedError(
       absl::StrCat("it was interrupted (", result->Describe(), "), as by a restart or a restore; try again"));
 }
@@ -121,7 +130,9 @@ absl::Status InitForUpgrade(shim::Client* shim, const Options& options, const Up
   if (!result->ok())
     return absl::FailedPreconditionError(absl::StrCat(
         "The new version cannot create a cluster like this one: ", Cut(Squeezed(result->err), 400)));
-  return CarryOwnFiles(options.data_dir, dir, SettingsForUpgrade(major) + more_settings);
+  return CarryOwnFiles(options.data_dir, dir,
+                       absl::StrCat(SettingsForUpgrade(major),
+                                    "max_wal_size = ", survey.sizes.WalLimit() >> 20, "MB\n", more_settings));
 }
 
 int ScratchPort(const Options& options) { return std::max(1, options.port ^ 0x8000); }
@@ -163,6 +174,30 @@ absl::Status UpgradeFailure(const absl::StatusOr<shim::ToolResult>& result, cons
                                     : absl::StrCat("pg_upgrade: ", WhatPgUpgradeSays(result->out), " "),
                             Cut(Squeezed(absl::StrCat(result->err, " ", found)), kMaxEvidence),
                             found.empty() && result->err.empty() ? result->Describe() : "")));
+}
+
+std::vector<std::string> UpgradeWarnings(absl::string_view out, const std::string& dir) {
+  std::vector<std::string> warnings;
+  for (std::string& warning : PgUpgradeWarnings(out)) {
+    if (absl::StrContains(warning, "update_extensions.sql")) continue;
+    const std::string path = warning.substr(warning.rfind(' ') + 1);
+    if (absl::StartsWith(path, dir + "/") && absl::EndsWith(path, ".txt")) {
+      warning.resize(warning.size() - path.size());
+      warning = absl::StrReplaceAll(warning, {{" is in the file:", ":"}}) + Squeezed(TailOf(path));
+    }
+    warnings.emplace_back(absl::StripSuffix(Readable(Cut(warning, kMaxEvidence)), "."));
+  }
+  return warnings;
+}
+
+absl::Status RemoveUpgradeOutput(const std::string& dir, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, NamesIn(dir));
+  for (const std::string& name : names) {
+    if (absl::StartsWith(name, "pg_upgrade_") || name == "delete_old_cluster.sh" ||
+        name == "update_extensions.sql")
+      MAINSTAY_RETURN_IF_ERROR(RemovePath(absl::StrCat(dir, "/", name), deadline));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace mainstay::engine::postgres

@@ -2,13 +2,18 @@
 // primary's kit (datadir/upgrade_kit.h). Both fill <data>.mainstay.upgrade first, and leave the present data usable until the
 // swap. The election decides when that is (lib/election/rows_upgrade.cc).
 //
+// The steps: a rehearsal (background.h) asks both versions (survey.h) and estimates the outage (estimate.h). The primary
+// runs pg_upgrade (tools.h) within a limit, proves which of the linked files nobody has written, and syncs. Once the
+// upgraded data serve, their stale indexes are rebuilt and their tables analyzed (repair.h).
+//
 // Thread rules: the engine's worker thread, except background().
-#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_
-#define MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_
+#ifndef MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADE_UPGRADER_H_
+#define MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADE_UPGRADER_H_
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -17,7 +22,7 @@
 #include "lib/engine/postgres/datadir/upgrade_kit.h"
 #include "lib/engine/postgres/follower.h"
 #include "lib/engine/postgres/instance.h"
-#include "lib/engine/postgres/upgrade_background.h"
+#include "lib/engine/postgres/upgrade/background.h"
 
 namespace mainstay::engine::postgres {
 
@@ -38,13 +43,17 @@ class Upgrader {
   absl::Status GiveUp(MonoTime deadline);
   // With each probe, before the data are identified.
   void Report(const shim::State& state, election::DbReport* report);
-  // With each probe that the server answers: removes what is left over, and has the primary analyzed.
+  // With each probe that the server answers: removes what is left over, and has the upgraded data repaired.
   void Upkeep(const election::DbReport& report, MonoTime deadline);
 
  private:
   // upgrader.cc
   absl::Status Begin(int major, MonoTime deadline);
-  absl::Status RunPgUpgrade(int major, MonoTime deadline);
+  absl::StatusOr<std::vector<std::string>> RunPgUpgrade(const UpgradeSurvey& survey, int major,
+                                                        MonoTime deadline);  // its warnings
+  absl::Status WriteRepairs(int former_version, std::vector<std::string> warnings);
+  absl::StatusOr<std::string> MakeUpgraded(const ControlData& former, const TableFiles& before, int major,
+                                           MonoTime deadline);
   absl::Status Finish(MonoTime deadline, const std::function<absl::Status()>& last_check = nullptr);
   absl::Status RemoveLeftovers(const election::DbReport& report, MonoTime deadline);
 
@@ -71,8 +80,9 @@ class Upgrader {
 
   UpgradeBackground background_;
   MonoTime next_upkeep_;
+  bool repairing_ = false;  // the data had kRepairName when they were last looked at
 };
 
 }  // namespace mainstay::engine::postgres
 
-#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADER_H_
+#endif  // MAINSTAY_LIB_ENGINE_POSTGRES_UPGRADE_UPGRADER_H_

@@ -1,0 +1,318 @@
+#include "lib/engine/postgres/upgrade/survey.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "lib/base/file.h"
+#include "lib/base/result.h"
+#include "lib/base/strings.h"
+#include "lib/engine/postgres/collation_check.h"
+#include "lib/engine/postgres/conf/conf.h"
+#include "lib/engine/postgres/primary_client.h"
+#include "lib/engine/postgres/sql/names.h"
+#include "lib/engine/postgres/sql/risks.h"
+#include "lib/engine/postgres/sql/session_options.h"
+#include "lib/engine/postgres/sql/traits.h"
+#include "lib/engine/postgres/sql/upgrade_rules.h"
+
+namespace mainstay::engine::postgres {
+namespace {
+
+// Names of functions and operators resolve in pg_catalog: the sessions pin search_path.
+constexpr char kClusterFormat[] =
+    "SELECT (SELECT rolname FROM pg_roles WHERE oid = 10), pg_encoding_to_char(encoding), datcollate, "
+    "datctype,"
+    " current_setting('data_checksums')::bool, pg_size_bytes(current_setting('wal_segment_size')),"
+    " (SELECT string_agg(slot_name, ', ') FROM pg_replication_slots WHERE slot_type = 'logical' AND NOT "
+    "temporary),"
+    " (SELECT string_agg(slot_name, ', ') FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT "
+    "temporary"
+    " AND slot_name !~ '^(ms|mainstay)_'), (SELECT string_agg(subname, ', ') FROM pg_subscription),"
+    " (SELECT string_agg(format('%L in %I', gid, database), ', ') FROM pg_prepared_xacts),"
+    " current_setting('wal_level') = 'logical',"
+    " (SELECT sum((pg_stat_file(d || '/' || f, true)).size)::int8"
+    " FROM unnest('{pg_xact,pg_multixact/members,pg_multixact/offsets}'::text[]) d, pg_ls_dir(d) f),"
+    " (SELECT max(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END"
+    " - restart_lsn)::int8 FROM pg_replication_slots WHERE starts_with(slot_name, $1)),"
+    " ARRAY(SELECT line_number FROM pg_hba_file_rules WHERE error IS NOT NULL)"
+    " FROM pg_database WHERE datname = 'template0'";
+enum FormatColumn : int {
+  kInstaller,
+  kTemplateEncoding,
+  kTemplateCollate,
+  kTemplateCtype,
+  kHasChecksums,
+  kSegmentBytes,
+  kLogicalSlotNames,
+  kUsersSlotNames,
+  kSubscriptionNames,
+  kPreparedNames,
+  kHasLogicalWal,
+  kTransactionStatusBytes,
+  kUnarchivedBytes,
+  kUnusedHbaLines
+};
+
+// By tablespace: what the new cluster creates, and how many files are linked. A new index has two pages at most. A table
+// with rows has two maps, and a file for each GB.
+constexpr char kSizesByTablespace[] =
+    "SELECT CASE WHEN t IN (1663, 1664) THEN 0 ELSE t END, sum(CASE WHEN oid >= 16384 THEN"
+    " CASE WHEN relkind IN ('i', 'S') THEN 16384 ELSE 0 END"
+    " WHEN relkind = 'r' AND relname <> 'pg_largeobject' THEN pg_total_relation_size(oid) ELSE 0 END)::int8,"
+    " sum(1 + relpages / 131072 + CASE WHEN relkind IN ('r', 't', 'm') AND relpages > 0 THEN 2 ELSE 0 END)"
+    " FILTER (WHERE oid >= 16384 OR relname = 'pg_largeobject')"
+    " FROM pg_class, coalesce(nullif(reltablespace, 0), (SELECT dattablespace FROM pg_database"
+    " WHERE datname = current_database())) t WHERE relkind IN ('r', 'i', 'S', 't', 'm') GROUP BY 1";
+// The server keeps the copies that it has synchronized only as long as the primary has the slot.
+constexpr char kOwnLogicalSlots[] =
+    "SELECT string_agg(slot_name, ', ') FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT "
+    "temporary"
+    " AND NOT (pg_is_in_recovery() AND coalesce(to_jsonb(s) ->> 'synced', '') = 'true')";
+constexpr char kRefusedHbaLines[] =
+    "SELECT string_agg(format('line %s (%s)', line_number, error), ', ') FROM pg_hba_file_rules"
+    " WHERE error IS NOT NULL AND line_number <> ALL ($1::int[])";
+constexpr size_t kMaxNamedInReport = 100;
+constexpr char kUpdatableExtensions[] =
+    "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_available_extensions WHERE installed_version <> "
+    "default_version";
+
+// With `recorded`, the versions are those with which the indexes were built, where the catalog has them.
+absl::StatusOr<std::map<std::string, std::string>> ReadCollations(Connection* session, int former_major,
+                                                                  bool recorded, MonoTime deadline) {
+  const bool of_database = RecordsDatabaseCollations(former_major);
+  const std::string sql = absl::StrCat(
+      "SELECT format('the version of the collation %I', c.collname)", CollationsInUseSql(),
+      " UNION ALL SELECT 'the sort order of the default collation', NULL, (", SampleOrderSql(), ")",
+      of_database
+          ? " UNION ALL SELECT 'the version of the default collation', datcollversion,"
+            " pg_database_collation_actual_version(oid) FROM pg_database WHERE datname = current_database()"
+          : "");
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                            session->Query(sql.c_str(), {of_database ? "f" : "t"}, deadline));
+  std::map<std::string, std::string> out;
+  for (int i = 0; i < rows.size(); ++i)
+    out[rows.text(i, 0)] = rows.text(i, recorded && !rows.null(i, 1) ? 1 : 2);
+  return out;
+}
+
+void JudgeFormat(const Rows& rows, const LocalServer& live, UpgradeSurvey* survey) {
+  if (const std::string installer = Readable(rows.text(0, kInstaller)); installer != live.options.superuser) {
+    survey->problems.push_back(absl::StrCat("pg_upgrade must log in as the role that created the cluster, ",
+                                            installer, ". Set postgresql.superuser to that role."));
+  }
+  if (!rows.null(0, kLogicalSlotNames)) {
+    survey->problems.push_back(absl::StrCat("The logical replication slots ", rows.text(0, kLogicalSlotNames),
+                                            " would be lost. Let their consumers finish, and drop them."));
+  }
+  if (!rows.null(0, kSubscriptionNames) && !UpgradeKeepsSubscriptions(live.major)) {
+    survey->problems.push_back(
+        absl::StrCat("The subscriptions ", Readable(rows.text(0, kSubscriptionNames)),
+                     " would lose their position. Drop them, and create them again afterwards."));
+  }
+  if (!rows.null(0, kPreparedNames)) {
+    survey->problems.push_back(
+        absl::StrCat("These transactions are prepared: ", Cut(Readable(rows.text(0, kPreparedNames)), 400),
+                     ". End them with COMMIT PREPARED or ROLLBACK PREPARED."));
+  }
+  if (!rows.null(0, kUsersSlotNames)) {
+    survey->notes.push_back(absl::StrCat("The physical slots ", rows.text(0, kUsersSlotNames),
+                                         " are dropped, and their users need a new copy."));
+  }
+}
+
+// The server reads the file for this view, and goes on using the lines that it has loaded.
+absl::Status CheckHba(const LocalServer& rehearsed, const std::string& dir, Connection* session,
+                      MonoTime deadline, UpgradeSurvey* survey) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string hba,
+                            ReadFile(rehearsed.options.data_dir + "/pg_hba.conf", kMaxConfBytes));
+  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(dir + "/pg_hba.conf", hba, {.mode = 0600}));
+  MAINSTAY_RETURN_IF_ERROR(rehearsed.Connect(session, "postgres", deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows refused,
+                            session->Query(kRefusedHbaLines, {survey->unused_hba_lines}, deadline));
+  if (!refused.null(0, 0)) {
+    survey->problems.push_back(
+        absl::StrCat("The new version refuses pg_hba.conf: ", Cut(Readable(refused.text(0, 0)), 400),
+                     ". Correct postgresql.hba."));
+  }
+  return absl::OkStatus();
+}
+
+void NoteStaleObjects(const std::vector<StaleObject>& stale, const Options& options, UpgradeSurvey* survey) {
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> names;  // by remedy and reason
+  for (const StaleObject& o : stale) {
+    const char* remedy =
+        !o.is_index() ? kReviewRemedy
+        : o.exclusion ? "Run REINDEX INDEX for each afterwards, which locks its table."
+        : options.reindex_after_upgrade
+            ? "Mainstay runs REINDEX INDEX CONCURRENTLY for each afterwards; until then queries may miss "
+              "rows."
+            : "Run REINDEX INDEX CONCURRENTLY for each afterwards; until then queries may miss rows.";
+    names[{remedy, o.reason}].push_back(absl::StrCat("the ", o.kind, " ", o.Label()));
+  }
+  for (const auto& [key, objects] : names) {
+    survey->notes.push_back(absl::StrCat("Since ", key.second, ", these may be stale: ",
+                                         NameSome(objects, kMaxNamedInReport), ". ", key.first));
+  }
+}
+
+}  // namespace
+
+std::string StaleObject::Label() const { return Readable(absl::StrCat(name, " in ", database)); }
+
+std::string NameSome(const std::vector<std::string>& names, size_t at_most) {
+  const size_t named = std::min(names.size(), at_most);
+  return absl::StrCat(absl::StrJoin(names.begin(), names.begin() + static_cast<ptrdiff_t>(named), ", "),
+                      named < names.size() ? absl::StrCat(" and ", names.size() - named, " more") : "");
+}
+
+absl::StatusOr<std::vector<StaleObject>> FindStaleObjects(Connection* session, const std::string& database,
+                                                          int former_version, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows,
+      session->Query(StaleObjectsSql(former_version, session->server_version()).c_str(), {}, deadline));
+  std::vector<StaleObject> out;
+  out.reserve(static_cast<size_t>(rows.size()));
+  for (int i = 0; i < rows.size(); ++i) {
+    out.push_back({database, rows.text(i, kStaleKind), rows.text(i, kStaleName), rows.text(i, kStaleReason),
+                   static_cast<uint32_t>(rows.number(i, kStaleFile)), rows.truth(i, kStaleValid),
+                   rows.truth(i, kStaleExclusion), rows.number(i, kStaleTablespace),
+                   static_cast<uint64_t>(rows.number(i, kStaleBytes))});
+  }
+  return out;
+}
+
+absl::Status CheckOthersSlots(const Options& options, const std::vector<election::Member>& members,
+                              const Canceller& canceller, MonoTime deadline) {
+  std::vector<std::string> problems;
+  for (const election::Member& member : members) {
+    if (member.name == options.member) continue;
+    const MonoTime until = std::min(deadline, BootClock().Now() + 2 * options.connect_timeout);
+    MAINSTAY_ASSIGN_OR_RETURN(const ConnectOptions login, ReplicationLogin(options, member));
+    Connection session(&canceller);
+    const absl::Status connected = session.Connect(login, until);
+    const absl::StatusOr<Rows> slots =
+        connected.ok() ? session.Query(kOwnLogicalSlots, {}, until) : connected;
+    if (absl::IsCancelled(slots.status())) return slots.status();
+    if (!slots.ok()) {
+      problems.push_back(absl::StrCat("It is unknown whether ", member.name,
+                                      " has logical replication slots (", Readable(slots.status().message()),
+                                      "). Try again when it streams."));
+    } else if (!slots->null(0, 0)) {
+      problems.push_back(absl::StrCat("On ", member.name, ", the logical replication slots ",
+                                      slots->text(0, 0),
+                                      " would be lost. Let their consumers finish, and drop them."));
+    }
+  }
+  return problems.empty() ? absl::OkStatus() : absl::FailedPreconditionError(absl::StrJoin(problems, " "));
+}
+
+absl::Status LocalServer::Connect(Connection* session, const std::string& database, MonoTime deadline) const {
+  session->Close();
+  return session->Connect(
+      {{"host", socket_dir},
+       {"port", std::to_string(port)},
+       {"dbname", database},
+       {"user", options.superuser},
+       {"passfile", options.password_file},
+       {"application_name", "mainstay upgrade"},
+       {"sslmode", "disable"},
+       {"gssencmode", "disable"},
+       {"client_encoding", "SQL_ASCII"},  // needs no conversion, which some encodings lack
+       {"options",
+        absl::StrCat(SessionOptions(major), SuperuserOptions(major),
+                     " -c statement_timeout=0 -c lock_timeout=0 -c standard_conforming_strings=on")}},
+      std::min(deadline, BootClock().Now() + std::chrono::seconds(30)));
+}
+
+absl::StatusOr<std::vector<std::string>> LocalServer::Databases(const Canceller& canceller,
+                                                                MonoTime deadline) const {
+  Connection session(&canceller);
+  MAINSTAY_RETURN_IF_ERROR(Connect(&session, "postgres", deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(
+      const Rows rows,
+      session.Query("SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2", {},
+                    deadline));
+  std::vector<std::string> out;
+  out.reserve(static_cast<size_t>(rows.size()));
+  for (int i = 0; i < rows.size(); ++i) out.push_back(rows.text(i, 0));
+  return out;
+}
+
+absl::StatusOr<UpgradeSurvey> SurveyForUpgrade(const LocalServer& live, const Canceller& canceller,
+                                               MonoTime deadline) {
+  UpgradeSurvey survey;
+  Connection session(&canceller);
+  MAINSTAY_RETURN_IF_ERROR(live.Connect(&session, "postgres", deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows format, session.Query(kClusterFormat, {kArchiveSlotPrefix}, deadline));
+  if (format.size() != 1)
+    return absl::FailedPreconditionError("pg_upgrade needs the database template0: create it again");
+  JudgeFormat(format, live, &survey);
+  survey.version = session.server_version();
+  survey.slots_on_standbys = HasLogicalOnStandbys(live.major) && format.truth(0, kHasLogicalWal);
+  survey.unused_hba_lines = format.text(0, kUnusedHbaLines);
+  UpgradeSizes& sizes = survey.sizes;
+  sizes.wal_segment = static_cast<uint64_t>(format.number(0, kSegmentBytes));
+  sizes.transaction_status = static_cast<uint64_t>(format.number(0, kTransactionStatusBytes));
+  if (live.options.settings.archives) {  // it is copied in whole segments
+    sizes.unarchived_wal = static_cast<uint64_t>(std::max<int64_t>(0, format.number(0, kUnarchivedBytes))) +
+                           2 * sizes.wal_segment;
+  }
+  survey.initdb = {"--encoding=" + format.text(0, kTemplateEncoding), "--locale=C",
+                   "--lc-collate=" + format.text(0, kTemplateCollate),
+                   "--lc-ctype=" + format.text(0, kTemplateCtype),
+                   absl::StrCat("--wal-segsize=", sizes.wal_segment >> 20)};
+  survey.checksums = format.truth(0, kHasChecksums);
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> databases, live.Databases(canceller, deadline));
+  for (const std::string& database : databases) {
+    MAINSTAY_RETURN_IF_ERROR(live.Connect(&session, database, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, session.Query(kSizesByTablespace, {}, deadline));
+    for (int i = 0; i < rows.size(); ++i) {
+      sizes.created[rows.number(i, 0)] += static_cast<uint64_t>(rows.number(i, 1));
+      sizes.files += static_cast<uint64_t>(rows.number(i, 2));
+    }
+    MAINSTAY_ASSIGN_OR_RETURN(survey.collations[database],
+                              ReadCollations(&session, live.major, true, deadline));
+  }
+  return survey;
+}
+
+absl::Status CompareRehearsed(const LocalServer& rehearsed, const std::string& dir,
+                              const Canceller& canceller, MonoTime deadline, UpgradeSurvey* survey) {
+  const int former_major = survey->version / 10000;
+  std::vector<StaleObject> stale;
+  std::map<std::string, std::vector<std::string>> changed, updatable;  // what -> in which databases
+  Connection session(&canceller);
+  for (const auto& [database, before] : survey->collations) {
+    MAINSTAY_RETURN_IF_ERROR(rehearsed.Connect(&session, database, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(const auto after, ReadCollations(&session, former_major, false, deadline));
+    for (const auto& [what, was] : before) {
+      const auto is = after.find(what);
+      if (is == after.end() || is->second == was || was.empty()) continue;
+      changed[Readable(absl::StrCat(what, " changes from ", was, " to ",
+                                    is->second.empty() ? "none" : is->second))]
+          .push_back(Readable(database));
+    }
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows extensions, session.Query(kUpdatableExtensions, {}, deadline));
+    if (!extensions.null(0, 0)) updatable[Readable(extensions.text(0, 0))].push_back(Readable(database));
+    MAINSTAY_ASSIGN_OR_RETURN(const auto found,
+                              FindStaleObjects(&session, database, survey->version, deadline));
+    stale.insert(stale.end(), found.begin(), found.end());
+  }
+  NoteStaleObjects(stale, rehearsed.options, survey);
+  for (const auto& [what, databases] : changed) {
+    survey->problems.push_back(absl::StrCat(
+        "Indexes on text could be spoilt in ", absl::StrJoin(databases, ", "), ": ", what,
+        ". Take the new version from the same operating system as the former one, as with the tag ",
+        rehearsed.major, "-bookworm for ", former_major,
+        "-bookworm. If `mainstay status` warns of a collation, do what it says first."));
+  }
+  for (const auto& [names, databases] : updatable) {
+    survey->notes.push_back(absl::StrCat("Afterwards, run ALTER EXTENSION name UPDATE for ", names, " in ",
+                                         absl::StrJoin(databases, ", "), "."));
+  }
+  return CheckHba(rehearsed, dir, &session, deadline, survey);
+}
+
+}  // namespace mainstay::engine::postgres

@@ -1,0 +1,190 @@
+#!/usr/bin/python3
+"""A major upgrade gives the same data on all members: whatever writes meanwhile, and whichever indexes it makes stale."""
+import os
+import pathlib
+import subprocess
+
+import procs
+from base import main
+from harness import APP
+from upgrade_cluster import UpgradeCase
+
+LOGINS = """
+CREATE TABLE logins (id bigserial PRIMARY KEY, who text);
+CREATE FUNCTION note_login() RETURNS event_trigger SECURITY DEFINER LANGUAGE plpgsql AS
+  'BEGIN IF NOT pg_is_in_recovery() THEN INSERT INTO public.logins (who) VALUES (current_setting(''application_name'')); END IF; END';
+CREATE EVENT TRIGGER logins ON login EXECUTE FUNCTION note_login();
+ALTER DATABASE app SET event_triggers = on;
+"""
+GOODS = """
+CREATE EXTENSION ltree; CREATE EXTENSION pg_trgm;
+CREATE TABLE goods (id serial PRIMARY KEY, path ltree, name text);
+INSERT INTO goods (path, name) SELECT ('shop.aisle' || i % 500 || '.item' || i)::ltree, 'item ' || i FROM generate_series(1, 20000) i;
+INSERT INTO goods (path, name) SELECT ('shop.Électronique.item' || i)::ltree, 'ΟΔΟΣ İstanbul Baeume ' || i FROM generate_series(1, 300) i;
+CREATE INDEX by_path ON goods USING gist (path);
+CREATE INDEX by_part ON goods USING gin (name gin_trgm_ops);
+CREATE INDEX by_word ON goods USING gin (to_tsvector('simple', name));
+CREATE INDEX by_stem ON goods USING gin (to_tsvector('german', name));
+"""
+SEARCHES = ("path ~ '*.Électronique.*'", "name LIKE '%ΟΔΟΣ%'", "to_tsvector('simple', name) @@ plainto_tsquery('simple', 'İstanbul')",
+            "to_tsvector('german', name) @@ plainto_tsquery('german', 'Baeume')")
+# Since 17, maintenance does not find tidy().
+PLACES = """
+CREATE FUNCTION tidy(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT lower($1)';
+CREATE FUNCTION label(text) RETURNS ltree IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN tidy($1)::public.ltree; END';
+CREATE TABLE places AS SELECT 'P' || i AS name FROM generate_series(1, 100) i;
+CREATE INDEX by_label ON places (label(name));
+CREATE TABLE after_places AS SELECT 1 AS id;
+"""
+# For each of the minor releases' bugs an index that it concerns, and in the last lines some that none does.
+OF_EVERY_KIND = """
+CREATE EXTENSION btree_gist; CREATE EXTENSION unaccent;
+CREATE TABLE kinds (span interval, loose bpchar, padded char(3), amount numeric, ratio float8, tags text[], word text, day date);
+CREATE FUNCTION plain(text) RETURNS text IMMUTABLE LANGUAGE sql RETURN public.unaccent('public.unaccent', $1);
+CREATE INDEX stale_span ON kinds (span); CREATE INDEX stale_loose ON kinds (day, loose); CREATE INDEX stale_brin ON kinds USING brin (amount);
+CREATE INDEX stale_tags ON kinds USING gin (tags); CREATE INDEX stale_plain ON kinds (plain(word));
+CREATE INDEX stale_normal ON kinds (day) WHERE word IS NORMALIZED; CREATE INDEX stale_lower ON kinds (lower(word COLLATE pg_c_utf8));
+ALTER TABLE kinds ADD CONSTRAINT stale_exclusion EXCLUDE USING gist (ratio WITH =);
+ALTER TABLE kinds ADD CONSTRAINT stale_check CHECK (word COLLATE pg_c_utf8 ~ '^[[:alpha:]]+$');
+ALTER TABLE kinds ADD stale_column tsvector GENERATED ALWAYS AS (to_tsvector('german', word)) STORED;
+CREATE MATERIALIZED VIEW stale_view AS SELECT normalize(word) FROM kinds;
+CREATE TABLE tree (id int PRIMARY KEY, up int CONSTRAINT stale_key REFERENCES tree) PARTITION BY RANGE (id);
+CREATE INDEX fine_padded ON kinds (padded); CREATE INDEX fine_lower ON kinds (lower(word));
+ALTER TABLE kinds ADD CONSTRAINT fine_check CHECK (word COLLATE pg_c_utf8 <> '');
+ALTER TABLE kinds ADD fine_column tsvector GENERATED ALWAYS AS (to_tsvector('english', word)) STORED;
+"""
+
+
+def process_titles(postmaster):
+    return " ".join(pathlib.Path(f"/proc/{pid}/cmdline").read_text(errors="replace") for pid in procs.tree(postmaster) if os.path.exists(f"/proc/{pid}"))
+
+
+class Writers(UpgradeCase):
+    def test_login_triggers_and_workers_do_not_run(self):
+        c = self.cluster(2, old="17", overrides={"postgresql/parameters/shared_preload_libraries": "pg_prewarm"}).add_gates().begin()
+        primary = c.primary()
+        primary.superuser(LOGINS, APP)
+        self.assertIn("autoprewarm", process_titles(primary.postmaster_pid()))
+        with self.upgrade_waits_at(c, "dump"):
+            self.assertNotIn("autoprewarm", process_titles(primary.postmaster_pid()))
+        c.wait_major("18")
+        self.assertEqual(primary.superuser("SELECT count(*) FROM logins WHERE who <> 'psql'", APP), "0")
+        self.assertEqual(primary.logged("something wrote"), 0)
+        c.amcheck()
+
+    def test_standbys_get_what_is_written_all_the_same(self):
+        c = self.cluster(2, old="17").add_gates().begin()
+        primary = c.primary()
+        primary.superuser("CREATE TABLE notes AS SELECT 'before' AS note; CREATE INDEX ON notes (note)", APP)
+        inodes = [m.inode() for m in c.members]
+        with self.upgrade_waits_at(c, "dump"):  # as a preloaded library could; the files keep their sizes
+            c.as_user(os.path.join(c.old_bin, "psql"), "-h", os.path.dirname(primary.data_dir), "-p", str(primary.pg_port), "-U", "postgres",
+                      "-c", "UPDATE notes SET note = 'during'", APP)
+        c.wait_major("18")
+        self.assertEqual([m.superuser("SET enable_seqscan = off; SELECT * FROM notes WHERE note > ''", APP) for m in c.members], ["during"] * 2)
+        self.assertEqual(([m.inode() for m in c.members], primary.logged("something wrote")), (inodes, 1))
+
+    def test_the_old_version_serves_again_if_pg_upgrade_hangs(self):
+        c = self.cluster(2).add_gates().begin()
+        load, primary = self.writes(c), c.primary()
+        with self.upgrade_waits_at(c, "dump"):
+            c.wait("the upgrade is given up", lambda: "did not end in time" in " ".join(c.ask("status", check=False).stdout.split()), 280, 1)
+            self.assertIs(c.wait_major("15"), primary)
+            c.wait_writes(load, 20)
+        c.upgrade()
+        c.wait_major("18")
+        self.assert_nothing_lost(c, load)
+
+    def test_a_logical_slot_on_a_standby(self):
+        c = self.cluster(old="16", overrides={"postgresql/parameters/wal_level": "logical"}).begin()
+        primary = c.primary()
+        standbys = [m for m in c.members if m is not primary]
+        making = subprocess.Popen([os.path.join(c.old_bin, "pg_recvlogical"), "-h", standbys[0].run_dir, "-p", str(standbys[0].pg_port), "-U", "postgres",
+                                   "-d", APP, "--create-slot", "--slot", "changes"], user=c.user, cwd="/")
+        self.addCleanup(making.kill)
+        c.wait("the slot is there", lambda: primary.superuser("SELECT pg_log_standby_snapshot()") and making.poll() is not None, 60, 0.5)
+        for arguments in (["--check"], []):
+            self.assert_refused(c, *arguments, because="slots changes would be lost")
+        standbys[0].superuser("SELECT pg_drop_replication_slot('changes')", APP)
+        self.assertIn("rehearsal passed", c.ask("upgrade", "--check").stdout)
+
+    def test_the_hold_lasts_while_no_upgraded_standby_streams(self):
+        c = self.cluster(durability="strict").begin()
+        c.upgrade()
+        primary, held = c.primary(), c.held()
+        (upgraded,) = (m for m in c.members if m not in (primary, held))
+        upgraded.kill_all()
+        c.wait("the status tells", lambda: "stays possible while" in " ".join(primary.ctl("status", check=False).stdout.split()), 60, 0.5)
+        self.assert_refused(c, "--finish", because=f"no upgraded standby streams.*durability guarded` and `mainstay forget {upgraded.name}`")
+        for command in (("durability", "guarded"), ("forget", upgraded.name), ("upgrade", "--finish")):
+            c.ask(*command)
+        c.wait("the held member has upgraded", lambda: held.major() == "18", 60)
+
+
+class Indexes(UpgradeCase):
+    def status(self, c):
+        return " ".join(c.ask("status", check=False).stdout.split())
+
+    def test_stale_indexes_are_rebuilt_and_one_that_fails_is_named(self):
+        c = self.cluster(2, old="16").begin()
+        primary = c.primary()
+        primary.superuser("CREATE DATABASE of_icu TEMPLATE template0 ENCODING UTF8 LOCALE 'C.UTF-8' LOCALE_PROVIDER icu ICU_LOCALE 'und'")
+        primary.superuser("CREATE DATABASE of_libc TEMPLATE template0 ENCODING UTF8 LOCALE 'C.UTF-8'")
+        for database in ("of_icu", "of_libc"):
+            primary.superuser(GOODS, database)
+        primary.superuser(PLACES, "of_libc")
+        answer = " ".join(c.upgrade().split())
+        for name in ("by_path in of_libc", "by_stem in of_libc", "by_path in of_icu", "by_part in of_icu", "by_word in of_icu"):
+            self.assertIn(f"the index public.{name}", answer)
+        self.assertNotRegex(answer, "goods_pkey|by_word in of_libc")
+        c.wait_major("18")
+        c.wait("only the failing index is left", lambda: "rebuilt: public.by_label in of_libc. " in self.status(c), 120, 0.5)
+        self.assertRegex(self.status(c), r"by_label in of_libc cannot be rebuilt: function tidy\(text\) does not exist")
+        self.assertEqual(primary.superuser("SELECT count(*) FROM pg_index WHERE NOT indisvalid", "of_libc"), "0")
+        analyzed = "SELECT last_analyze IS NOT NULL FROM pg_stat_user_tables WHERE relname = 'after_places'"
+        c.wait("the other tables are analyzed", lambda: primary.superuser(analyzed, "of_libc") == "t", 60)
+        c.standbys_have(primary)
+        for m in c.members:
+            for database in ("of_icu", "of_libc"):
+                self.assertEqual([m.superuser(f"SET enable_seqscan = off; SELECT count(*) FROM goods WHERE {s}", database) for s in SEARCHES], ["300"] * 4)
+
+        # The next primary knows what is left.
+        primary.superuser("ALTER FUNCTION label SET search_path = public", "of_libc")
+        c.ask("switchover")
+        successor = c.wait_primary(other_than=primary)
+        c.wait("nothing is left", lambda: not any(os.path.exists(os.path.join(m.data_dir, "mainstay.repair")) for m in c.members), 120)
+        self.assertLessEqual(successor.logged("rebuilt an index"), 1)
+        c.wait_green()
+
+    def test_with_manual_the_status_warns_until_all_is_done(self):
+        c = self.cluster(1, old="17", overrides={"upgrade/reindex": "manual"}).begin()
+        (m,) = c.members
+        m.superuser("CREATE DATABASE kinds TEMPLATE template0 ENCODING UTF8 LOCALE 'C.UTF-8'")
+        m.superuser(OF_EVERY_KIND, "kinds")
+        self.assertRegex(" ".join(c.ask("upgrade", "--check").stdout.split()), "pg_upgrade warns: .* new version of Unicode.*kinds.*public.stale_lower")
+        c.upgrade()
+        # As if from 15.0, whose bugs later minor releases have fixed.
+        repair = pathlib.Path(m.data_dir, "mainstay.repair")
+        m.stop()
+        repair.write_text("from 150000\nwarning of its own\n" + repair.read_text().partition("\n")[2])
+        m.start()
+        c.wait("the objects are named", lambda: "stale_span" in self.status(c), 60, 0.5)
+        status = self.status(c)
+        indexes = ["span", "brin", "tags", "plain", "normal", "lower", "exclusion"]
+        if int(m.superuser("SHOW server_version_num")) >= 180007:
+            indexes.append("loose")
+        for name in (*indexes, "check", "column", "view", "key"):
+            self.assertIn(f"stale_{name} in kinds", status)
+        self.assertNotIn("fine_", status)
+        self.assertIn("pg_upgrade warned: of its own", status)
+        for name in indexes:
+            m.superuser(f"REINDEX INDEX stale_{name}", "kinds")
+        c.wait("no index is left", lambda: "REINDEX" not in self.status(c), 60, 0.5)
+        self.assertNotEqual(c.ask("status", "--check=all", check=False).returncode, 0)
+        m.superuser("ALTER ROLE mainstay_agent SET mainstay.upgrade_reviewed = 18")
+        c.wait_green()
+        self.assertEqual(m.logged("rebuilt an index"), 0)
+
+
+if __name__ == "__main__":
+    main()
