@@ -8,6 +8,7 @@
 // That no write is lost on the way is lost_write, and that all end on one version is liveness (invariants.cc).
 #include <algorithm>
 
+#include "lib/election/core.h"
 #include "test/sim/world.h"
 
 namespace mainstay::sim {
@@ -191,7 +192,22 @@ void World::BeginUpgradeRequest(const Fault& f) {
 void World::PutUpgradeRight() {
   if (record_ == nullptr || (now_ - live_since_) / kSec % 5 != 2) return;
   const int held = Index(record_->upgrade.held);
-  if (held >= 0 && !nodes_[held].db.running) BeginUpgradeRequest({.kind = FaultKind::finish_upgrade});
+  if (held < 0 || nodes_[held].db.running) return;
+  // The hold waits for a standby that is gone for good, until they do what the refusal says.
+  const Node& primary = nodes_[Primary()];
+  for (const election::Member& member : record_->members) {
+    const int m = Index(member.name);
+    if (m < 0 || (gone_ >> m & 1) == 0 || !primary.agent_up || primary.state.view == nullptr ||
+        election::HoldEndObstacle(primary.state).empty())
+      continue;
+    const bool strict = record_->durability == election::Durability::kStrict;
+    election::AdminAsked a;
+    a.kind = strict ? AdminKind::kSetDurability : AdminKind::kForget;
+    a.target = strict ? "" : member.name;
+    a.durability = election::Durability::kGuarded;
+    return Admin(Primary(), std::move(a));
+  }
+  BeginUpgradeRequest({.kind = FaultKind::finish_upgrade});
 }
 
 }  // namespace mainstay::sim
