@@ -21,8 +21,9 @@ if(MAINSTAY_PCH AND CMAKE_CXX_COMPILER_LAUNCHER MATCHES "ccache$")
 endif()
 if(MAINSTAY_PCH AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
-  # Or ccache would first preprocess each file, without the precompiled header: a second each.
-  list(TRANSFORM CMAKE_CXX_COMPILER_LAUNCHER REPLACE "^CCACHE_PCH_EXTSUM=1$" "CCACHE_DEPEND=1")
+  # Or ccache would first preprocess each file, without the precompiled header: a second each. In this mode it
+  # ignores -I for a file without that header, and would hand one checkout the objects of another's unity files.
+  list(TRANSFORM CMAKE_CXX_COMPILER_LAUNCHER REPLACE "^CCACHE_PCH_EXTSUM=1$" "CCACHE_DEPEND=1;CCACHE_NAMESPACE=${PROJECT_SOURCE_DIR}")
 endif()
 
 set(MAINSTAY_PCH_LIBRARIES <algorithm> <array> <atomic> <chrono> <condition_variable> <cstdint> <deque> <fstream> <functional> <map>
