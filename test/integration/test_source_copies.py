@@ -55,7 +55,7 @@ class OneOfTwo:
         east, west = sites.east, sites.west
         east.ask("demote")
         copy_volumes(west, copy, with_lock=True).start().wait_following(streaming=False)
-        copy.wait_warning("Run `mainstay promote` here")
+        copy.wait_warning("`mainstay promote` here")  # in other words if it has taken a new slot
         self.assert_stays_closed(copy, "has not granted its handover")
         name_as_source(sites, copy)
         copy.ask("promote")

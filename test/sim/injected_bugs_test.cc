@@ -75,7 +75,7 @@ const Case kCases[] = {
     {Bug::kFormerLeads, "commits"},
     {Bug::kFormerAlone, "alone"},
     {Bug::kHeldFollows, "upgrades"},
-    {Bug::kHoldAny, "undos"},
+    {Bug::kHoldAny, "behind"},
 };
 
 TEST(InjectedBugs, EachIsFound) {

@@ -180,6 +180,8 @@ void AddUpgrades(std::vector<Profile>& p) {
   add("commits", 1, 10, {{K::store_zombie, 12}, {K::store_mute, 12}, {K::cut_store, 8}, {K::delete_lock, 15}, {K::edit_lock, 4}, {K::node_death, 12}, {K::agent_crash, 8}, {K::crash_mid_step, 8},
       {K::isolate, 12}, {K::shutdown, 4}, {K::fence, 2}, {K::engine_bad, 4}});
   add("undos", 2, 10, {{K::failover_held, 25}, {K::failover_force, 12}, {K::node_death, 25}, {K::isolate, 10}, {K::crash_mid_step, 6}, {K::store_zombie, 6}, {K::wal_slow, 8}, {K::engine_bad, 6}, {K::delete_lock, 4}, {K::switchover, 4}});
+  // A replica misses the end of the former log, while its agent goes on reporting.
+  add("behind", 3, 5, {{K::isolate, 15, M::stopping, kOtherTarget, 3000, 15000, 8 << 16}, {K::isolate, 15, M::stopping, kOtherTarget, 3000, 15000, (8 << 16) + 1}, {K::switchover, 5}});
   // The lock is deleted while the only member that has opened upgraded data is away.
   add("alone", 2, 5, {{K::node_death, 20, M::opened, 0, 10000, 30000}, {K::delete_lock, 25, M::none, kPrimaryTarget}});
   p.back().durability = 1;

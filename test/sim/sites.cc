@@ -83,7 +83,10 @@ void World::NoteToken(const election::Site& before) {
   const election::Site& site = record_->site;
   if (site.successor.empty()) return;
   TokenInfo& token = tokens_[site.turn];
-  if (before.turn != site.turn || before.successor.empty()) token.since = std::max(token.since, site.since);
+  // A takeover from a record that was put back brings a later term of the same token, which is no demotion.
+  const bool demotion = !site.confirmed && !election::Granted(site);
+  if (demotion && (before.turn != site.turn || before.successor.empty()))
+    token.since = std::max(token.since, site.since);
   if (election::Granted(site) && token.granted == 0) token.granted = site.since;
 }
 
