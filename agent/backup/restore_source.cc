@@ -18,9 +18,9 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/common/restore_note.h"
 #include "lib/engine/postgres/conf/conf.h"
 #include "lib/engine/postgres/datadir/datadir.h"
-#include "lib/engine/postgres/datadir/restore_note.h"
 #include "lib/engine/postgres/datadir/wal_volume.h"
 #include "lib/store/object_store.h"
 
@@ -124,7 +124,7 @@ absl::StatusOr<std::string> RestoreInto(const Config& config, const std::string&
   MAINSTAY_ASSIGN_OR_RETURN(const std::string libraries, OmitInheritedLibraries(config, dir, major));
   std::vector<std::string> lacks = {DescribeLoss(plan), restore.Warning(), libraries};
   std::erase(lacks, "");
-  MAINSTAY_RETURN_IF_ERROR(engine::postgres::WriteRestoreNote(dir, absl::StrJoin(lacks, ". "), UnixMillis()));
+  MAINSTAY_RETURN_IF_ERROR(engine::WriteRestoreNote(dir, absl::StrJoin(lacks, ". "), UnixMillis()));
   return restore.Settings();
 }
 
@@ -176,7 +176,7 @@ void BootstrapFromArchive(const Config& config, engine::postgres::Options* optio
   };
   options->restored = [dir = config.postgresql.data_dir] {
     RemoveAll(RestoreWorkDir(dir) + ".wal");
-    if (const absl::Status renewed = engine::postgres::RenewRestoreNote(dir, UnixMillis()); !renewed.ok())
+    if (const absl::Status renewed = engine::RenewRestoreNote(dir, UnixMillis()); !renewed.ok())
       Log(mainstay::LogLevel::kWarn, "backup", "the warning of what the restore left out may end early",
           {{"error", renewed}});
   };

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/epoll.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agent/shim/environment.h"
@@ -35,6 +36,35 @@ size_t TakeInput(const char** argv, size_t argc) {
     }
   }
   return kept;
+}
+
+// The bytes of private memory by /proc/<pid>/statm, whose second and third numbers are resident and shared pages.
+int64_t PrivateMemory(int statm) {
+  char text[160];
+  const ssize_t size = pread(statm, text, sizeof text, 0);
+  int64_t pages[3] = {};
+  for (ssize_t i = 0, field = 0; i < size && field < 3; ++i) {
+    if (text[i] == ' ') {
+      ++field;
+    } else {
+      pages[field] = pages[field] * 10 + (text[i] - '0');
+    }
+  }
+  return (pages[1] - pages[2]) * getpagesize();
+}
+
+// Forks a process that kills the calling one when it takes more than `bytes`. The agent cannot: it sees no process
+// of this container, and a server that runs a script tells no figure. RLIMIT_DATA would count unused mappings.
+bool LimitMemory(int64_t bytes) {
+  const pid_t watched = getpid();
+  const int statm = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  const pid_t watcher = statm < 0 ? -1 : fork();
+  if (watcher != 0) return watcher > 0;
+  dup2(statm, 0);
+  for (int fd = 1; fd < 1024; ++fd) close(fd);  // the shim's sockets and the tool's pipes
+  for (const timespec pause{0, 5 * kMilli}; getppid() == watched; nanosleep(&pause, nullptr))
+    if (PrivateMemory(0) > bytes) kill(watched, SIGKILL);
+  _exit(0);
 }
 
 // In the child.
@@ -69,8 +99,13 @@ size_t TakeInput(const char** argv, size_t argc) {
   if (spec.tool == wire::Tool::kRecover) argc = TakeInput(argv, argc);
   argv[argc] = nullptr;
   static_assert(2 * kMaxSets + 12 <= wire::kMaxToolArgs);
-  if (argc == 3 && strcmp(argv[2], "--mainstay-load") == 0 && spec.tool == wire::Tool::kRedisCheck)
+  if (argc == 4 && strcmp(argv[2], "--mainstay-load") == 0 && spec.tool == wire::Tool::kRedisCheck) {
+    if (int64_t bytes = 0; !ParseNumber(argv[3], 0, INT64_MAX / 16, &bytes) || !LimitMemory(bytes)) {
+      Complain("cannot limit the memory of ", path);
+      _exit(126);
+    }
     RedisArguments(o, request.args[0], argv);
+  }
   const char* env[kMaxEnv + 4];
   size_t n = ToolEnvironment(o, spec.tool, env);
   char passfile[1100];

@@ -97,9 +97,10 @@ constexpr Option kPostgresC[] = {{"-D", "", Value::kPath}, {"-C", "", Value::kWo
 constexpr Option kRecover[] = {
     {"", "--single", Value::kNone}, {"-D", "", Value::kSibling}, {"", "--input", Value::kSibling}};
 // An unknown directive that is parsed last: the server exits there, or at an earlier line that it rejects.
-// FILE --mainstay-load is the shim's own: a server without a port loads the files in <data>/restored.
+// FILE --mainstay-load BYTES is the shim's own: a server without a port loads the files in <data>/restored, and
+// is killed if it takes more memory than that.
 constexpr Option kRedisCheck[] = {{"", "--mainstay-check", Value::kNone},
-                                  {"", "--mainstay-load", Value::kNone}};
+                                  {"", "--mainstay-load", Value::kNumber}};
 constexpr Option kVerifybackup[] = {
     {"-e", "--exit-on-error", Value::kNone}, {"-i", "--ignore", Value::kWord},
     {"-m", "--manifest-path", Value::kPath}, {"-n", "--no-parse-wal", Value::kNone},

@@ -4,7 +4,9 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -19,6 +21,7 @@ from redis_servers import encode
 
 DEBIAN = "/usr/bin"
 LOADED_FIRST = "A second server has loaded"
+VECTOR_THREADS = ("CONFIG", "GET", "vset-force-single-threaded-execution")
 # Its command is replicated, and then ends the server if the flag of the loader is set (redismodule.h).
 FRAGILE = """
 #include <stdlib.h>
@@ -45,6 +48,12 @@ def send_all(server, commands):
             wire.sock.sendall(b"".join(encode(*command) for command in commands[first:first + 500]))
             if errors := [reply for reply in (wire.read() for _ in commands[first:first + 500]) if isinstance(reply, Exception)]:
                 raise Failure(str(errors[0]))
+
+
+def diverge(primary):
+    """A command of the stream fails where it is replayed, and the number of keys stays right."""
+    primary.call("EVAL", "redis.call('SET', 'odd', 1) redis.set_repl(redis.REPL_NONE) redis.call('DEL', 'odd') redis.set_repl(redis.REPL_ALL) "
+                 "redis.call('LPUSH', 'odd', 1)", 0)
 
 
 @needs_stream
@@ -74,15 +83,47 @@ class Commands(RecordingCase):
         module = search_module() or self.skipTest("Debian's redis-redisearch cannot be fetched")
         self.all_are_restored(self.recording(2, parameters={"loadmodule": f"{module} NOGC"}), module)
 
-    def test_a_vector_that_a_thread_added_outlasts_a_restart(self):
-        c, threads = self.recording(1, parameters={"appendonly": "yes"}), ("CONFIG", "GET", "vset-force-single-threaded-execution")
+    def stopped_with_vectors(self, **parameters):
+        """The cluster, its member, and what that said about the threads."""
+        c = self.recording(1, parameters={"appendonly": "yes", **parameters})
         primary = c.primary()
-        before = primary.call(*threads) or self.skipTest("this server has no vector sets")
-        for name in ("first", "second"):
-            primary.call("VADD", "vectors", "VALUES", 2, 0.1, len(name), name, "CAS")
+        threads = primary.call(*VECTOR_THREADS) or self.skipTest("this server has no vector sets")
+        for number in range(20):
+            primary.call("VADD", "vectors", "VALUES", 2, 0.1, number, f"element{number}", "CAS")
         primary.stop()
-        self.assertEqual(c.start().ready().call("VCARD", "vectors"), 2)
-        self.assertEqual(primary.call(*threads), before)
+        return c, primary, threads
+
+    def has_vectors(self, c, threads):
+        self.assertEqual(c.ready().call("VCARD", "vectors"), 20)
+        self.assertEqual(c.primary().call(*VECTOR_THREADS), threads)
+
+    def test_a_vector_that_a_thread_added_outlasts_a_restart(self):
+        c, _, threads = self.stopped_with_vectors()
+        self.has_vectors(c.start(), threads)
+
+    def test_also_if_the_first_start_fails_and_the_last_server_is_unknown(self):
+        c, primary, threads = self.stopped_with_vectors()
+        os.unlink(f"{primary.data_dir}.running.json")
+        c.write_users(*pathlib.Path(c.users_file).read_text().splitlines(), "user odd on >secret +nosuchcommand")
+        self.has_vectors(c.start(), threads)
+
+    def test_the_next_agent_turns_the_threads_on_again(self):
+        c, primary, threads = self.stopped_with_vectors(**{"key-load-delay": "200000"})
+        c.start()
+        server = c.wait("the server starts", primary.server_pid, c.bound, 0.02)
+        primary.agent.kill()
+        self.assertIn(f"{VECTOR_THREADS[-1]} ", pathlib.Path(f"{primary.data_dir}.conf").read_text(), "the replay has ended already")
+        primary.start_agent()
+        self.has_vectors(c, threads)
+        self.assertEqual(primary.server_pid(), server)
+
+    def test_a_server_without_vector_sets_starts_after_one_with_them(self):
+        c = self.recording(1, parameters={"appendonly": "yes"})
+        primary = c.primary()
+        primary.call("SET", "kept", 1)
+        primary.stop()
+        pathlib.Path(f"{primary.data_dir}.running.json").write_text(json.dumps({"run_id": "former", "parameters": {VECTOR_THREADS[-1]: "no"}}))
+        self.assertEqual(c.start().ready().call("EXISTS", "kept"), 1)
 
     def test_a_new_one_must_be_added(self):
         with contextlib.closing(self.cluster(1).empty_server()) as server, contextlib.closing(server.wire()) as wire:
@@ -117,6 +158,59 @@ class BeforeThePrimaryCloses(RecordingCase):
         when, present, server = c.moment(), self.fill(c), primary.server_pid()
         self.refused(c.restore_in_place(when, check=False), r"have \d keys, and the primary had")
         self.assertEqual((primary.digest(), primary.server_pid()), (present, server))
+
+    def test_a_new_cluster_opens_with_them_and_says_what_it_lacks(self):
+        c = self.recording(1)
+        c.primary().call("EVAL", "redis.call('SET', 'replicated', 1) redis.set_repl(redis.REPL_NONE) redis.call('SET', 'local', 1)", 0)
+        diverge(c.primary())
+        damaged = c.primary().archive("backup").stdout.split()[0]
+        c.moment()
+        c.kill_everything()
+        c.objects(f"base/{damaged}/done.json")[0].write_text("{")
+        fresh = self.cluster(1, name="next", overrides=c.as_source()).start()
+        self.assertEqual(fresh.ready().call("EXISTS", "replicated"), 1)
+        fresh.restart_agent()
+        for text in ("keys, and the primary had", "1 commands of the stream failed", "Damaged, and left out"):
+            self.status_says(fresh, text)
+
+    def limited(self, volume=None):
+        """Two copies of 26 MB fit into its container."""
+        c = self.cluster(1, parameters={"rdbcompression": "no"})
+        c.memory_limit = "128MB"
+        if volume:
+            folder = tempfile.mkdtemp(dir=volume)
+            self.addCleanup(shutil.rmtree, folder)
+            c.own(folder)
+            c.members[0].data_dir = f"{folder}/data"
+        c.start().ready()
+        c.claimed(0)
+        return c
+
+    def restore_of_a_large_hash(self, c, *more):
+        """What it prints."""
+        primary = c.primary()
+        for part in range(26):
+            send_all(primary, [("HSET", "large", f"{part}:{number}", "x" * 10_000) for number in range(100)])
+        send_all(primary, more)
+        when = c.moment()
+        primary.call("SET", "later", 1)
+        said = c.restore_in_place(when).stdout
+        self.assertEqual((c.ready().call("HLEN", "large"), primary.call("EXISTS", "later")), (2600, 0))
+        return said
+
+    def test_files_on_a_disk_take_no_memory(self):
+        self.assertNotIn("beforehand", self.restore_of_a_large_hash(self.limited()))
+
+    def test_files_on_tmpfs_do(self):
+        self.assertRegex(self.restore_of_a_large_hash(self.limited("/dev/shm")), "beforehand: .* of memory.*own server loads")
+
+    def test_so_does_a_script_that_reads_a_large_hash(self):
+        c = self.limited()
+        with contextlib.closing(c.primary().wire()) as wire:
+            has_field_expiry(wire) or self.skipTest("fields have no lifetimes here")
+        if c.engine == "valkey":
+            self.skipTest("Valkey needs no script")
+        self.assertIn("a second server was killed", self.restore_of_a_large_hash(c, ("HEXPIRE", "large", DAY, "FIELDS", 1, "0:0")))
 
     def test_the_primary_replays_nothing(self):
         c = self.recording(1, parameters={"appendonly": "yes"})
@@ -186,6 +280,12 @@ class Settings(RecordingCase):
         c.kill_everything()
         fresh.memory_limit = c.memory_limit
         self.goes_on_evicting(fresh.start(), had)
+
+    def test_commands_that_fail_in_the_primary_are_reported(self):
+        c = self.full_cache()
+        diverge(c.primary())
+        self.assertRegex(c.restore_in_place(c.moment()).stdout, "(?s)cannot be loaded beforehand.*WARNING: .* 1 commands of the stream failed")
+        self.status_says(c, "1 commands of the stream failed")
 
 
 @needs_stream

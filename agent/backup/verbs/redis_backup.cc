@@ -36,12 +36,16 @@ absl::StatusOr<RedisServerState> FetchServerState(engine::redis::Connection* ser
   return RedisServerState{std::move(info), engine::redis::ReadConfigReply(reply)};
 }
 
-absl::StatusOr<RedisServerState> FetchServerState(const RedisMember& member, Duration timeout) {
-  const MonoTime deadline = BootClock().Now() + timeout;
-  engine::redis::Connection server(nullptr);
-  MAINSTAY_RETURN_IF_ERROR(backup::redis::LogIn(
+absl::Status LogInAsAgent(const RedisMember& member, MonoTime deadline, engine::redis::Connection* server) {
+  return backup::redis::LogIn(
       {member.socket, 0, engine::redis::AgentPasswordPath({.data_dir = member.data_dir})},
-      engine::redis::kAgentUser, deadline, &server));
+      engine::redis::kAgentUser, deadline, server);
+}
+
+absl::StatusOr<RedisServerState> FetchServerState(const RedisMember& member) {
+  const MonoTime deadline = BootClock().Now() + std::chrono::seconds(10);
+  engine::redis::Connection server(nullptr);
+  MAINSTAY_RETURN_IF_ERROR(LogInAsAgent(member, deadline, &server));
   return FetchServerState(&server, deadline);
 }
 

@@ -2,7 +2,6 @@
 #ifndef MAINSTAY_AGENT_BACKUP_VERBS_REDIS_BACKUP_H_
 #define MAINSTAY_AGENT_BACKUP_VERBS_REDIS_BACKUP_H_
 
-#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -21,13 +20,14 @@ struct RedisMember {
 RedisMember RedisMemberOf(const agent::Config& config);
 absl::StatusOr<std::string> SystemIdOf(const RedisMember& member);
 
+absl::Status LogInAsAgent(const RedisMember& member, MonoTime deadline, engine::redis::Connection* server);
+
 struct RedisServerState {
   engine::redis::Info info;
   backup::redis::Settings settings;  // all of them
 };
 absl::StatusOr<RedisServerState> FetchServerState(engine::redis::Connection* server, MonoTime deadline);
-absl::StatusOr<RedisServerState> FetchServerState(const RedisMember& member,
-                                                  Duration timeout = std::chrono::seconds(10));
+absl::StatusOr<RedisServerState> FetchServerState(const RedisMember& member);
 
 // Reads from `options.sources`, or else from the member's server; the other options but `archive` are set here.
 absl::Status BackUpRedis(const Archive& archive, const RedisMember& member,

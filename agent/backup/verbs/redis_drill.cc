@@ -19,6 +19,7 @@
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/redis/conf/conf.h"
+#include "lib/engine/redis/data/replay_check.h"
 #include "lib/shim/client.h"
 
 namespace mainstay::ctl {
@@ -159,7 +160,7 @@ absl::Status RedisDrill::Run(const std::map<std::string, std::string>& parameter
   // Modules other than the servers' own may replicate a command that has failed on the primary too.
   const auto built_in = [](const std::string& module) { return module == "vectorset" || module == "lua"; };
   if (std::all_of(info.modules.begin(), info.modules.end(), built_in))
-    MAINSTAY_RETURN_IF_ERROR(backup::redis::CheckReplay(info));
+    MAINSTAY_RETURN_IF_ERROR(CheckReplay(info));
   for (const backup::DrillCheck& check : options_.checks) {
     if (const absl::Status held = Check(check); !held.ok())
       return absl::Status(held.code(), absl::StrCat(held.message(), " (in the data of ",

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "agent/backup/verbs/redis_trial.h"
 #include "agent/backup/verbs/restore_in_place.h"
 #include "agent/ctl/confirm.h"
@@ -15,7 +17,9 @@
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/common/restore_note.h"
 #include "lib/engine/redis/conf/conf.h"
+#include "lib/engine/redis/data/replay_check.h"
 #include "lib/engine/redis/info/memory_budget.h"
 #include "lib/rpc/api/status_view.h"
 
@@ -90,13 +94,19 @@ absl::Status RedisRestore::PlanBootstrap(const RedisMember& member, const backup
   return CheckCanLoad(KindOf(server_.info), plan_.writers);
 }
 
-void RedisRestore::PrintContents(const backup::redis::StreamCut& cut) const {
+void RedisRestore::Report(const std::string& sentence) {
+  *program_.out << sentence << ".\n";
+  reported_.emplace_back(absl::StripPrefix(sentence, "WARNING: "));
+  reported_.back()[0] = absl::ascii_toupper(static_cast<unsigned char>(reported_.back()[0]));
+}
+
+void RedisRestore::PrintContents(const backup::redis::StreamCut& cut) {
   std::ostream& out = *program_.out;
   if (cut.unmarked_until_ms != 0) {
-    out << "WARNING: the data are those of "
-        << FormatUtcMillis(cut.mark ? cut.mark->time_ms : plan_.snapshot.time_ms)
-        << ": no agent noted the time of the next writes. A restore to "
-        << FormatUtcMillis(cut.unmarked_until_ms) << " has them.\n";
+    Report(absl::StrCat("WARNING: the data are those of ",
+                        FormatUtcMillis(cut.mark ? cut.mark->time_ms : plan_.snapshot.time_ms),
+                        ": no agent noted the time of the next writes. A restore to ",
+                        FormatUtcMillis(cut.unmarked_until_ms), " has them"));
   }
   const backup::redis::KeyCounts counts = cut.mark ? cut.mark->counts : plan_.snapshot.counts;
   const std::string age = Span(UnixMillis() - plan_.time_ms());
@@ -111,18 +121,17 @@ void RedisRestore::PrintContents(const backup::redis::StreamCut& cut) const {
   }
 }
 
-absl::Status RedisRestore::Describe(const std::string& to, bool dry_run) const {
+absl::Status RedisRestore::Describe(const std::string& to, bool dry_run) {
   std::ostream& out = *program_.out;
   out << "Restoring " << archive_.cluster << " as of " << FormatUtcMillis(plan_.time_ms()) << " into "
       << (to.empty() ? "this cluster" : AbsolutePath(to)) << ": the base backup " << plan_.snapshot.id << " ("
       << Bytes(plan_.snapshot.stream.bytes) << ") and " << Bytes(plan_.stream_bytes()) << " of the stream.\n";
   if (!backup::redis::HasUsableStream(plan_.snapshot.server)) out << rpc::kSnapshotsOnly << ".\n";
-  for (const std::string& damage : plan_.damage)
-    out << "Damaged, and left out: " << Printable(damage) << "\n";
+  for (const std::string& damage : plan_.damage) Report("Damaged, and left out: " + Printable(damage));
   if (!plan_.others.empty() && plan_.target_ms == 0) out << Printable(plan_.others) << "\n";
   if (!plan_.lost_in.empty())
-    out << "A failover lost writes around that time, and they are left out; `--cluster " << archive_.cluster
-        << "/" << plan_.lost_in << "` restores them.\n";
+    Report(absl::StrCat("A failover lost writes around that time, and they are left out; `--cluster ",
+                        archive_.cluster, "/", plan_.lost_in, "` restores them"));
   out << std::flush;
   if (!dry_run) return absl::OkStatus();
   Progress progress(program_, "restore");
@@ -133,7 +142,7 @@ absl::Status RedisRestore::Describe(const std::string& to, bool dry_run) const {
   return absl::OkStatus();
 }
 
-absl::StatusOr<backup::redis::StreamCut> RedisRestore::Write(const std::string& dir, uint64_t reserve) const {
+absl::StatusOr<backup::redis::StreamCut> RedisRestore::Write(const std::string& dir, uint64_t reserve) {
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
   MAINSTAY_RETURN_IF_ERROR(CheckFreeSpace(dir, plan_.snapshot.stream.bytes + plan_.stream_bytes() + reserve));
   const auto compression = server_.settings.find("rdbcompression");
@@ -147,7 +156,7 @@ absl::StatusOr<backup::redis::StreamCut> RedisRestore::Write(const std::string& 
   return cut;
 }
 
-absl::Status RedisRestore::To(const std::string& dir) const {
+absl::Status RedisRestore::To(const std::string& dir) {
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(dir, 0700));
   MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock, OnlyRestore(FileLock::AcquireDir(dir, BootClock().Now())));
   std::error_code error;
@@ -175,14 +184,14 @@ absl::Status RedisRestore::To(const std::string& dir) const {
 }
 
 // The default maxmemory evicts no data that are too large for it (memory_budget.h).
-absl::Status RedisRestore::CheckMemory(engine::redis::MemoryFacts loaded) const {
+absl::Status RedisRestore::CheckMemory(engine::redis::MemoryFacts loaded) {
   const engine::redis::MemoryFacts own = server_.info.memory.value_or(engine::redis::MemoryFacts{});
   const int64_t by_default = engine::redis::DeriveBudget(member_.memory_limit, {}).maxmemory;
   if (own.max == 0 || own.max == by_default) {
     if (by_default != 0 && !engine::redis::RestoredFit(loaded.used, by_default))
-      *program_.out << "WARNING: the restored data take " << engine::redis::Megabytes(loaded.used)
-                    << ", too much for the default maxmemory of " << engine::redis::Megabytes(by_default)
-                    << ", which will not be in force. Raise the memory limit.\n";
+      Report(absl::StrCat("WARNING: the restored data take ", engine::redis::Megabytes(loaded.used),
+                          ", too much for the default maxmemory of ", engine::redis::Megabytes(by_default),
+                          ", which will not be in force. Raise the memory limit"));
     return absl::OkStatus();
   }
   loaded.max = own.max;
@@ -191,20 +200,20 @@ absl::Status RedisRestore::CheckMemory(engine::redis::MemoryFacts loaded) const 
   return in_place_ ? engine::redis::CheckFits(loaded) : absl::OkStatus();
 }
 
-void RedisRestore::PrintUnchecked(absl::string_view why) const {
-  *program_.out << "The restored data cannot be loaded beforehand: " << Printable(std::string(why))
+void RedisRestore::PrintUnchecked(absl::string_view what, absl::string_view why) {
+  *program_.out << "The restored data cannot be " << what << " beforehand: " << Printable(std::string(why))
                 << ". The member's own server loads and checks them"
                 << (in_place_ ? " while it is closed, and returns to the present data if that fails" : "")
                 << ".\n";
   for (const auto& [name, value] : plan_.snapshot.settings) {
     const auto own = server_.settings.find(name);
     if (name != "databases" && own != server_.settings.end() && own->second != value)
-      *program_.out << "WARNING: the stream was written with " << name << " " << value
-                    << ", and is replayed with " << Printable(own->second) << ".\n";
+      Report(absl::StrCat("WARNING: the stream was written with ", name, " ", value,
+                          ", and is replayed with ", Printable(own->second)));
   }
 }
 
-absl::Status RedisRestore::LoadAndCheck(const backup::redis::StreamCut& cut) const {
+absl::Status RedisRestore::LoadAndCheck(const backup::redis::StreamCut& cut) {
   Progress progress(program_, "restore");
   progress.SetActivity("a second server loads the restored data");
   // The stream may only have added data, but not beyond maxmemory.
@@ -217,27 +226,42 @@ absl::Status RedisRestore::LoadAndCheck(const backup::redis::StreamCut& cut) con
                  most == 0 ? grown : std::max(at_first, std::min(grown, most)));
   progress.Clear();
   if (absl::IsResourceExhausted(loaded.status()) || absl::IsUnimplemented(loaded.status())) {
-    PrintUnchecked(loaded.status().message());
+    PrintUnchecked("loaded", loaded.status().message());
     return absl::OkStatus();
   }
   MAINSTAY_RETURN_IF_ERROR(loaded.status());
-  MAINSTAY_RETURN_IF_ERROR(CheckKeyCount(*loaded, cut.keys));
+  // A new cluster opens all the same, and its engine warns of it.
+  if (in_place_) MAINSTAY_RETURN_IF_ERROR(CheckKeyCount(*loaded, cut.keys));
   const engine::redis::MemoryFacts memory = loaded->memory.value_or(engine::redis::MemoryFacts{});
   MAINSTAY_RETURN_IF_ERROR(CheckMemory(memory));
-  // They may have failed on the replicas too, and a refusal would leave no way to the rest of the data.
-  if (const absl::Status replayed = backup::redis::CheckReplay(*loaded); !replayed.ok())
-    *program_.out << "WARNING: " << replayed.message() << ".\n";
   *program_.out << "A second server has loaded the restored data: " << loaded->keys.value_or(0) << " keys in "
                 << engine::redis::Megabytes(memory.used) << ".\n";
-  // The running server must still be able to save. Without room for both, it replays the stream itself.
-  const uint64_t saved =
-      std::min(static_cast<uint64_t>(memory.used), plan_.snapshot.stream.bytes + cut.bytes);
-  if (!CheckFreeSpace(member_.data_dir, saved + plan_.snapshot.stream.bytes).ok()) return absl::OkStatus();
   progress.SetActivity("saving the restored data");
-  return trial.SaveAndStop();
+  const absl::Status saved = Save(&trial, *loaded, cut);
+  progress.Clear();
+  if (!absl::IsResourceExhausted(saved)) return saved;
+  PrintUnchecked("saved", saved.message());
+  return absl::OkStatus();
 }
 
-absl::Status RedisRestore::Prepare(const std::string& request_id) const {
+// ResourceExhausted: the member's server must replay the stream itself, and then counts the commands that fail.
+absl::Status RedisRestore::Save(RedisTrial* trial, const engine::redis::Info& loaded,
+                                const backup::redis::StreamCut& cut) {
+  const uint64_t size =
+      std::min(static_cast<uint64_t>(loaded.memory.value_or(engine::redis::MemoryFacts{}).used),
+               plan_.snapshot.stream.bytes + cut.bytes);
+  // The running server must still be able to save.
+  if (const absl::Status room = CheckFreeSpace(member_.data_dir, size + plan_.snapshot.stream.bytes);
+      !room.ok())
+    return absl::ResourceExhaustedError(room.message());
+  MAINSTAY_RETURN_IF_ERROR(trial->SaveAndStop(static_cast<int64_t>(size)));
+  // They may have failed on the replicas too, and a refusal would leave no way to the rest of the data.
+  if (const absl::Status replayed = CheckReplay(loaded); !replayed.ok())
+    Report(absl::StrCat("WARNING: ", replayed.message()));
+  return absl::OkStatus();
+}
+
+absl::Status RedisRestore::Prepare(const std::string& request_id) {
   const std::string dir = PreparedDir(member_.data_dir);
   MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock, ClearPrepared(member_.data_dir));
   // The server must still be able to save.
@@ -246,6 +270,8 @@ absl::Status RedisRestore::Prepare(const std::string& request_id) const {
     backup::DeleteTree(dir).IgnoreError();  // `status` names what is left
     return checked;
   }
+  if (!in_place_)  // nobody reads what a bootstrap prints
+    MAINSTAY_RETURN_IF_ERROR(engine::WriteRestoreNote(dir, absl::StrJoin(reported_, ". "), UnixMillis()));
   return engine::redis::WriteRestoredNote(
       dir, {request_id, plan_.snapshot.system_id, plan_.writers, cut.databases, "", cut.keys});
 }
@@ -274,8 +300,12 @@ absl::StatusOr<int> RunRedisRestore(const Archive& archive, const BackupFlags& f
     if (archive.store->interrupted()) return kExitInterrupted;
     MAINSTAY_RETURN_IF_ERROR(written);
   }
-  return flags.in_place ? SwapInRestored(*archive.config, restore.time_ms(), request_id, common, program)
-                        : kExitOk;
+  if (!flags.in_place) return kExitOk;
+  const int code = SwapInRestored(*archive.config, restore.time_ms(), request_id, common, program);
+  if (const std::string found = engine::RestoreNoteWarning(archive.config->redis.data_dir, UnixMillis());
+      code == kExitOk && !found.empty())
+    *program.out << "WARNING: " << Printable(found) << ".\n";
+  return code;
 }
 
 }  // namespace mainstay::ctl

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "agent/backup/verbs/redis_backup.h"
@@ -18,6 +19,8 @@ absl::StatusOr<backup::redis::RestorePlan> PlanRedisRestore(const Archive& archi
 backup::redis::Restore RestoreWithProgress(const Archive& archive, const backup::redis::RestorePlan& plan,
                                            Progress* progress);
 
+class RedisTrial;
+
 class RedisRestore {
  public:
   // `shift`: of the lifetimes.
@@ -31,17 +34,21 @@ class RedisRestore {
   int64_t time_ms() const { return plan_.time_ms(); }
 
   // `to`: a directory; "": in place. A dry run reads the stream, which says how many keys had a lifetime.
-  absl::Status Describe(const std::string& to, bool dry_run) const;
-  absl::Status To(const std::string& dir) const;
+  absl::Status Describe(const std::string& to, bool dry_run);
+  absl::Status To(const std::string& dir);
   // Puts the data where the member's engine looks for them (lib/engine/redis/data/restored.h), and checks them.
-  absl::Status Prepare(const std::string& request_id) const;
+  absl::Status Prepare(const std::string& request_id);
 
  private:
-  absl::StatusOr<backup::redis::StreamCut> Write(const std::string& dir, uint64_t reserve) const;
-  absl::Status LoadAndCheck(const backup::redis::StreamCut& cut) const;
-  absl::Status CheckMemory(engine::redis::MemoryFacts loaded) const;
-  void PrintUnchecked(absl::string_view why) const;
-  void PrintContents(const backup::redis::StreamCut& cut) const;
+  absl::StatusOr<backup::redis::StreamCut> Write(const std::string& dir, uint64_t reserve);
+  absl::Status LoadAndCheck(const backup::redis::StreamCut& cut);
+  absl::Status CheckMemory(engine::redis::MemoryFacts loaded);
+  absl::Status Save(RedisTrial* trial, const engine::redis::Info& loaded,
+                    const backup::redis::StreamCut& cut);
+  void PrintUnchecked(absl::string_view what, absl::string_view why);
+  // Prints a sentence, and keeps it for the status of a new cluster.
+  void Report(const std::string& sentence);
+  void PrintContents(const backup::redis::StreamCut& cut);
 
   const Archive& archive_;
   const bool shift_;
@@ -50,6 +57,7 @@ class RedisRestore {
   RedisMember member_;
   RedisServerState server_;  // of that member
   bool in_place_ = false;
+  std::vector<std::string> reported_;
 };
 
 absl::Status RemovePreparedRedis(const std::string& data_dir);

@@ -1,11 +1,15 @@
 #include "agent/backup/verbs/redis_trial.h"
 
+#include <linux/magic.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <filesystem>
 #include <thread>
 #include <vector>
 
@@ -49,6 +53,39 @@ int64_t OccupiedMemory(const engine::redis::Info& info) {
   return info.memory ? std::max(info.memory->used, info.memory->used_rss) : 0;
 }
 
+// With the pages that its fork, if there is one, no longer shares.
+absl::StatusOr<int64_t> FetchOwnMemory(const RedisMember& member) {
+  const MonoTime deadline = BootClock().Now() + kTrialAnswer;
+  engine::redis::Connection server(nullptr);
+  MAINSTAY_RETURN_IF_ERROR(LogInAsAgent(member, deadline, &server));
+  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Reply reply, server.Call({"INFO"}, deadline));
+  MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
+  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Info info, engine::redis::ParseInfo(reply.text));
+  int64_t copied = 0;
+  MAINSTAY_RETURN_IF_ERROR(
+      engine::redis::ForEachInfoLine(reply.text, [&](const engine::redis::InfoLine& line) {
+        if (int64_t bytes = 0; line.key == "current_cow_size" && absl::SimpleAtoi(line.value, &bytes))
+          copied = bytes;
+      }));
+  return OccupiedMemory(info) + copied;
+}
+
+// Files on tmpfs are memory of the container that wrote them, which the kernel cannot take back.
+absl::StatusOr<int64_t> FilesInMemory(const std::string& dir) {
+  struct statfs volume {};
+  if (statfs(dir.c_str(), &volume) != 0) return ErrnoStatus(errno, "examining", dir);
+  if (volume.f_type != TMPFS_MAGIC) return 0;
+  int64_t bytes = 0;
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator it(dir, error), end; !error && it != end;
+       it.increment(error)) {
+    std::error_code no_file;  // a folder, or deleted meanwhile
+    if (const auto size = it->file_size(no_file); !no_file) bytes += static_cast<int64_t>(size);
+  }
+  if (!error) return bytes;
+  return static_cast<int64_t>(volume.f_blocks - volume.f_bfree) * volume.f_bsize;  // at most
+}
+
 absl::StatusOr<int64_t> AvailableMemory() {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadFile("/proc/meminfo", 1 << 16));
   for (absl::string_view line : absl::StrSplit(text, '\n')) {
@@ -79,21 +116,25 @@ absl::StatusOr<std::string> RedisTrial::Conf(const backup::redis::Settings& sett
 }
 
 // At the container's limit the kernel may kill all its processes, so an eighth stays free.
-absl::Status RedisTrial::CheckMemory(int64_t bytes) {
-  int64_t free = machine_free_ / 8 * 7;
-  if (member_.memory_limit != 0) {
-    if (BootClock().Now() >= own_memory_at_ + kTrialAnswer) {
-      // A server that does not answer, as during a script, counts with its last figure.
-      if (const auto own = FetchServerState(member_, kTrialAnswer); own.ok())
-        own_memory_ = OccupiedMemory(own->info);
-      own_memory_at_ = BootClock().Now();
-    }
-    free = std::min(free, member_.memory_limit / 8 * 7 - own_memory_);
+absl::StatusOr<int64_t> RedisTrial::FreeMemory() {
+  if (BootClock().Now() >= own_memory_at_ + kTrialAnswer) {
+    // A server that does not answer, as during a script, counts with its last figure.
+    own_memory_ = FetchOwnMemory(member_).value_or(own_memory_);
+    own_memory_at_ = BootClock().Now();
   }
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t files, FilesInMemory(member_.data_dir));
+  const int64_t taken = own_memory_ + files;
+  int64_t free = machine_free_ / 8 * 7 - (taken - taken_at_first_);
+  if (member_.memory_limit != 0) free = std::min(free, member_.memory_limit / 8 * 7 - taken);
+  return std::max<int64_t>(free, 0);
+}
+
+absl::Status RedisTrial::CheckMemory(int64_t bytes) {
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t free, FreeMemory());
   if (bytes <= free) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "they may take ", engine::redis::Megabytes(bytes), " of memory, and ",
-      engine::redis::Megabytes(std::max<int64_t>(free, 0)), " are free beside the present data"));
+  return absl::ResourceExhaustedError(absl::StrCat("they may take ", engine::redis::Megabytes(bytes),
+                                                   " of memory, and ", engine::redis::Megabytes(free),
+                                                   " are free beside the present data"));
 }
 
 absl::Status RedisTrial::WhyEnded() {
@@ -124,11 +165,13 @@ absl::StatusOr<engine::redis::Info> RedisTrial::Run(const backup::redis::Setting
   Stop();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, Conf(settings, with_data));
   MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(conf_path(), conf, {.mode = 0600}));
-  tool_ = std::async(std::launch::async, [this] {
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t most, FreeMemory());
+  trial_memory_ = 0;
+  tool_ = std::async(std::launch::async, [this, most] {
     for (const MonoTime until = BootClock().Now() + kOtherTool;; std::this_thread::sleep_for(kTrialAnswer)) {
       absl::StatusOr<shim::ToolResult> ended =
-          shim_.RunTool({shim::Tool::kRedisCheck, {conf_path(), "--mainstay-load"}}, nullptr,
-                        BootClock().Now() + kTrialTimeout);
+          shim_.RunTool({shim::Tool::kRedisCheck, {conf_path(), "--mainstay-load", absl::StrCat(most)}},
+                        nullptr, BootClock().Now() + kTrialTimeout);
       if (shim::RefusalCode(ended.status()) != shim::wire::Code::kBusy || BootClock().Now() >= until)
         return ended;
     }
@@ -136,9 +179,10 @@ absl::StatusOr<engine::redis::Info> RedisTrial::Run(const backup::redis::Setting
   while (tool_.wait_for(kTrialPoll) != std::future_status::ready) {
     if (interrupted_()) return absl::CancelledError("interrupted");
     absl::StatusOr<engine::redis::Info> info = PollInfo();
-    if (!info.ok()) continue;  // it does not listen yet, or a script runs
-    if (info->persistence && !info->persistence->loading) return info;
-    MAINSTAY_RETURN_IF_ERROR(CheckMemory(OccupiedMemory(*info)));
+    // Otherwise it does not listen yet, or a script runs, and only the shim sees it grow.
+    if (info.ok()) trial_memory_ = OccupiedMemory(*info);
+    if (info.ok() && info->persistence && !info->persistence->loading) return info;
+    MAINSTAY_RETURN_IF_ERROR(CheckMemory(trial_memory_));
   }
   return WhyEnded();
 }
@@ -147,6 +191,8 @@ absl::StatusOr<engine::redis::Info> RedisTrial::Load(const backup::redis::Settin
                                                      int64_t memory) {
   own_memory_ = OccupiedMemory(own_.info);
   MAINSTAY_ASSIGN_OR_RETURN(machine_free_, AvailableMemory());
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t files, FilesInMemory(member_.data_dir));
+  taken_at_first_ = own_memory_ + files;
   MAINSTAY_RETURN_IF_ERROR(CheckMemory(memory));
   absl::StatusOr<engine::redis::Info> loaded = Run(settings, true);
   if (!absl::IsDataLoss(loaded.status())) return loaded;
@@ -160,22 +206,36 @@ absl::StatusOr<engine::redis::Info> RedisTrial::Load(const backup::redis::Settin
       ". Choose another time or base backup"));
 }
 
-// SAVE needs no fork, and so no more memory.
-absl::Status RedisTrial::SaveAndStop() {
+// SAVE needs no fork, but its file may be memory, and the member's server may grow meanwhile.
+absl::Status RedisTrial::Save(int64_t size) {
   const MonoTime deadline = BootClock().Now() + kTrialTimeout;
-  const std::string dir = absl::StrCat(member_.data_dir, "/", engine::redis::kRestoredFolder);
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t files, FilesInMemory(member_.data_dir));
+  MAINSTAY_RETURN_IF_ERROR(CheckMemory(trial_memory_ + (files > 0 ? size : 0)));
   MAINSTAY_RETURN_IF_ERROR(
       server_.Send({{"CONFIG", "SET", "replica-serve-stale-data", "yes"}, {"SAVE"}}, deadline));
-  absl::StatusOr<std::vector<engine::redis::Reply>> replies;
-  do {
+  for (;;) {
     if (interrupted_()) return absl::CancelledError("interrupted");
-    replies = server_.Receive(BootClock().Now() + kTrialAnswer);
-  } while (absl::IsDeadlineExceeded(replies.status()) && BootClock().Now() < deadline);
-  if (const absl::Status saved = replies.ok() ? ToStatus(replies->back()) : replies.status(); !saved.ok())
-    return absl::FailedPreconditionError(absl::StrCat("the restored data could not be saved in ", dir, " (",
-                                                      saved.message(), "): check the volume's free space"));
+    const absl::StatusOr<std::vector<engine::redis::Reply>> replies =
+        server_.Receive(BootClock().Now() + kTrialPoll);
+    if (replies.ok()) return ToStatus(replies->back());
+    if (!absl::IsDeadlineExceeded(replies.status()) || BootClock().Now() >= deadline) return replies.status();
+    MAINSTAY_RETURN_IF_ERROR(CheckMemory(trial_memory_));
+  }
+}
+
+absl::Status RedisTrial::SaveAndStop(int64_t size) {
+  const std::string dir = absl::StrCat(member_.data_dir, "/", engine::redis::kRestoredFolder);
+  absl::Status saved = Save(size);
   Stop();
-  return backup::redis::InstallAsAof(dir + "/dump.rdb", dir, KindOf(own_.info));
+  if (saved.ok()) return backup::redis::InstallAsAof(dir + "/dump.rdb", dir, KindOf(own_.info));
+  if (absl::IsCancelled(saved)) return saved;
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(dir, error), end; !error && it != end; it.increment(error)) {
+    if (it->path().extension() == ".rdb" && unlink(it->path().c_str()) != 0)
+      return ErrnoStatus(errno, "removing", it->path().string());
+  }
+  if (error) return ErrnoStatus(error.value(), "listing", dir);
+  return absl::ResourceExhaustedError(saved.message());
 }
 
 void RedisTrial::Stop() {

@@ -3,7 +3,7 @@
 //
 //   RedisTrial trial(member, own, interrupted);
 //   MAINSTAY_ASSIGN_OR_RETURN(const Info loaded, trial.Load(settings, bytes));
-//   MAINSTAY_RETURN_IF_ERROR(trial.SaveAndStop());
+//   MAINSTAY_RETURN_IF_ERROR(trial.SaveAndStop(size));
 //
 // Errors: DataLoss if the server does not load the data. ResourceExhausted and Unimplemented say nothing about
 // them: no second server can run here.
@@ -33,13 +33,16 @@ class RedisTrial {
   // Loads the files in the member's kRestoredFolder. `settings` override the member's. `memory`: about how many
   // bytes the data need at most.
   absl::StatusOr<engine::redis::Info> Load(const backup::redis::Settings& settings, int64_t memory);
-  // Replaces those files by one snapshot, so that the member has nothing to replay.
-  absl::Status SaveAndStop();
+  // Replaces those files by one snapshot, so that the member has nothing to replay. `size`: about how many
+  // bytes it has. After ResourceExhausted the files are as they were.
+  absl::Status SaveAndStop(int64_t size);
 
  private:
   absl::StatusOr<std::string> Conf(const backup::redis::Settings& settings, bool with_data) const;
   absl::StatusOr<engine::redis::Info> Run(const backup::redis::Settings& settings, bool with_data);
   absl::StatusOr<engine::redis::Info> PollInfo();
+  absl::Status Save(int64_t size);
+  absl::StatusOr<int64_t> FreeMemory();
   absl::Status CheckMemory(int64_t bytes);
   absl::Status WhyEnded();
   void Stop();
@@ -52,8 +55,9 @@ class RedisTrial {
   shim::Client shim_;
   std::future<absl::StatusOr<shim::ToolResult>> tool_;  // valid until its end has been seen
   engine::redis::Connection server_{nullptr};
-  int64_t machine_free_ = 0;  // bytes of memory, before the second server started
-  int64_t own_memory_ = 0;
+  int64_t machine_free_ = 0;                   // bytes of memory, before the second server started
+  int64_t taken_at_first_ = 0;                 // of it then, by the member's server and by files
+  int64_t own_memory_ = 0, trial_memory_ = 0;  // as each server last told it
   MonoTime own_memory_at_;
 };
 

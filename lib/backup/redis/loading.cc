@@ -23,15 +23,6 @@ Settings SettingsToLoad(const Snapshot& snapshot, const StreamCut& cut, const Se
   return out;
 }
 
-absl::Status CheckReplay(const engine::redis::Info& loaded) {
-  const int64_t failed = loaded.stats ? loaded.stats->replication_errors : 0;
-  if (failed == 0) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      failed,
-      " commands of the stream failed when they were replayed; a server on the data of `mainstay restore "
-      "--to` names them in its log"));
-}
-
 std::string ExitReason(absl::string_view log) {
   constexpr size_t kShownLines = 2, kShownBytes = 400;
   std::vector<absl::string_view> lines;

@@ -4,7 +4,6 @@
 
 #include <string>
 
-#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "lib/backup/redis/layout.h"
 #include "lib/backup/redis/stream_scanner.h"
@@ -14,9 +13,6 @@ namespace mainstay::backup::redis {
 // The settings under which the data were written. With `known`, all settings of the server that is to load them:
 // it would not start with one that it does not know.
 Settings SettingsToLoad(const Snapshot& snapshot, const StreamCut& cut, const Settings* known = nullptr);
-
-// DataLoss: commands of the stream failed. The server's loader goes on after them.
-absl::Status CheckReplay(const engine::redis::Info& loaded);
 
 // The lines of its log that say why a server ended. In a crash report they come first.
 std::string ExitReason(absl::string_view log);

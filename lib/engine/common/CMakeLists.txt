@@ -1,4 +1,4 @@
 # What engines with a shim have in common. No database in it.
 mainstay_library(NAME engine_common
-  SOURCES canceller.cc fence_guard.cc loss_history.cc repeated_failures.cc shim_status.cc
+  SOURCES canceller.cc fence_guard.cc loss_history.cc repeated_failures.cc restore_note.cc shim_status.cc
   DEPS mainstay::engine mainstay::shim mainstay::election mainstay::base)

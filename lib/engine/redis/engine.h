@@ -73,7 +73,8 @@ class RedisEngine : public Engine {
   // lifecycle.cc
   absl::Status Start(MonoTime deadline);
   absl::Status StartOnce(bool with_users, MonoTime deadline);
-  absl::Status PrepareFiles(bool with_users);
+  absl::StatusOr<Info> Launch(bool with_users, bool for_replay, MonoTime deadline);
+  absl::Status PrepareFiles(bool with_users, bool for_replay);
   absl::Status EnsureStarted(MonoTime deadline);
   absl::Status CloseToClients(MonoTime deadline);
   absl::StatusOr<LogEnd> HandOver(MonoTime deadline);
@@ -92,7 +93,7 @@ class RedisEngine : public Engine {
   absl::Status LoadData(MonoTime deadline);
   absl::StatusOr<RestoredNote> CheckRestored(MonoTime deadline);
   absl::Status SaveAndStop(MonoTime deadline);
-  absl::Status PutRestored(DataState next, MonoTime deadline);
+  absl::Status PutRestored(DataState next, bool bootstrap, MonoTime deadline);
   absl::Status BootstrapByRestore(const DataState& next, MonoTime deadline);
 
   // follow.cc

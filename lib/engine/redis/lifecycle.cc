@@ -52,7 +52,21 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
 }
 
 absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
-  MAINSTAY_RETURN_IF_ERROR(PrepareFiles(with_users));
+  absl::StatusOr<Info> ready = Launch(with_users, /*for_replay=*/true, deadline);
+  // Only a start tells whether the server knows the lines for a replay: its parser leaves them to the modules.
+  if (absl::IsInternal(ready.status()) && !server_.answered() && settings_.ConfIsForReplay()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
+    if (EndedByItself(state)) ready = Launch(with_users, /*for_replay=*/false, deadline);
+  }
+  MAINSTAY_RETURN_IF_ERROR(ready.status());
+  position_.OnLoaded(*ready);
+  MAINSTAY_RETURN_IF_ERROR(settings_.EndReplay(deadline));
+  settings_.KeepAof(*ready, deadline);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Info> RedisEngine::Launch(bool with_users, bool for_replay, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(PrepareFiles(with_users, for_replay));
   session_.OnStart();
   link_.OnStart();
   users_.OnStart();
@@ -62,17 +76,13 @@ absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(server_.Launch(deadline));
   settings_.OnLaunched();
   const MonoTime until = std::min(deadline, BootClock().Now() + guard_.Active().start_timeout);
-  const absl::StatusOr<Info> ready = server_.Ready(until);
+  absl::StatusOr<Info> ready = server_.Ready(until);
   board_.SetActivity("");
-  MAINSTAY_RETURN_IF_ERROR(ready.status());
-  position_.OnLoaded(*ready);
-  if (with_users && data_.loaded == SavedFile::kAof) MAINSTAY_RETURN_IF_ERROR(settings_.EndReplay(deadline));
-  settings_.KeepAof(*ready, deadline);
-  return absl::OkStatus();
+  return ready;
 }
 
 // Unless `with_users`, the clients' users are created later, on the running server.
-absl::Status RedisEngine::PrepareFiles(bool with_users) {
+absl::Status RedisEngine::PrepareFiles(bool with_users, bool for_replay) {
   const DiskContent saved = position_.InspectFiles();
   const SavedFile file = saved.choice.file;
   MAINSTAY_RETURN_IF_ERROR(position_.PrepareLoad(saved));
@@ -83,8 +93,7 @@ absl::Status RedisEngine::PrepareFiles(bool with_users) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string conf,
                             BuildConf({&options_, &settings, aof ? "yes" : "no", aof_name, &unknown}));
   MAINSTAY_RETURN_IF_ERROR(users_.PrepareFile(with_users, aof, settings_.program_version()));
-  // Only at the first try: this may be another server than the last one, which does not know those lines.
-  const std::string replay = with_users && file == SavedFile::kAof ? settings_.ConfForReplay() : "";
+  const std::string replay = for_replay && file == SavedFile::kAof ? settings_.ConfForReplay() : "";
   return AtomicWriteFile(ConfPath(options_), conf + replay, {.mode = 0600});
 }
 

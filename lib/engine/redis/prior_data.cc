@@ -13,6 +13,7 @@
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/common/restore_note.h"
 #include "lib/engine/redis/data/restored.h"
 #include "lib/engine/redis/data_dir.h"
 
@@ -103,6 +104,8 @@ void DataDir::SeeOldFolders() {
           path, " has saved data with which ", options_.program, " did not start: ",
           damaged_.has_value() ? "they are deleted when the copy from the primary is complete" : kDelete));
   }
+  if (std::string note = RestoreNoteWarning(options_.data_dir, UnixMillis()); !note.empty())
+    warnings.push_back(std::move(note));
   std::sort(warnings.begin(), warnings.end());
   board_.SetOldFolders(std::move(warnings));
 }

@@ -190,7 +190,7 @@ absl::StatusOr<LogEnd> RedisEngine::Reopen(const election::EngineRequest& op, Mo
   if (op.restored) {
     MAINSTAY_RETURN_IF_ERROR(PutRestored(
         {.cluster_id = data_.cluster_id, .nonce = data_.nonce, .epoch = op.epoch, .term = op.epoch},
-        deadline));
+        /*bootstrap=*/false, deadline));
     return Promote(op, deadline);
   }
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));

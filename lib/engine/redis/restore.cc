@@ -8,15 +8,19 @@
 #include <cstdint>
 #include <cstdio>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/engine/common/restore_note.h"
 #include "lib/engine/redis/conf/conf.h"
+#include "lib/engine/redis/data/replay_check.h"
 #include "lib/engine/redis/data/restored.h"
 #include "lib/engine/redis/engine.h"
 #include "lib/engine/redis/info/memory_budget.h"
@@ -30,6 +34,19 @@ constexpr char kSwapState[] = "state.json";  // the former DataState; written on
 absl::Status Rename(const std::string& from, const std::string& to) {
   if (rename(from.c_str(), to.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, "moving", from);
   return SyncDir(DirName(to));
+}
+
+// What `status` is to say of the loaded data. `prepared`: what the restore found before. A new cluster has no
+// former data to return to, so it takes these even if their keys do not add up.
+absl::StatusOr<std::string> CheckLoaded(const Info& loaded, int64_t keys, bool bootstrap,
+                                        const std::string& prepared) {
+  const absl::Status counted = CheckKeyCount(loaded, keys);
+  if (!bootstrap) MAINSTAY_RETURN_IF_ERROR(counted);
+  std::vector<std::string> lacks;
+  if (!prepared.empty()) lacks.push_back(prepared);
+  for (const absl::Status& checked : {counted, CheckReplay(loaded)})
+    if (!checked.ok()) lacks.push_back(absl::StrCat("It failed a check: ", checked.message()));
+  return absl::StrJoin(lacks, ". ");
 }
 
 }  // namespace
@@ -153,11 +170,12 @@ absl::Status RedisEngine::SaveAndStop(MonoTime deadline) {
 }
 
 // Leaves the server closed. `next`: whose data they are from now on.
-absl::Status RedisEngine::PutRestored(DataState next, MonoTime deadline) {
+absl::Status RedisEngine::PutRestored(DataState next, bool bootstrap, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const FileLock lock,
                             FileLock::Acquire(RestoreLockPath(options_.data_dir), BootClock().Now()));
   MAINSTAY_RETURN_IF_ERROR(EnsureStarted(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(RestoredNote note, CheckRestored(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string prepared, RestoreNoteText(dir_.PathOf(kRestoredFolder)));
   position_.NoteClosed();
   const absl::Status stopped = SaveAndStop(deadline);
   board_.SetActivity("");
@@ -170,7 +188,7 @@ absl::Status RedisEngine::PutRestored(DataState next, MonoTime deadline) {
                      ". Check the server's log and memory, and redis.start_timeout"));
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
   const MemoryFacts memory = info.memory.value_or(MemoryFacts{});
-  MAINSTAY_RETURN_IF_ERROR(CheckKeyCount(info, note.keys));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string lacks, CheckLoaded(info, note.keys, bootstrap, prepared));
   MAINSTAY_RETURN_IF_ERROR(CheckFits(memory));
   // Otherwise a full cache would pass for data that are too large for the default maxmemory.
   if (const int64_t most = settings_.Budget().maxmemory; RestoredFit(memory.used, most))
@@ -180,7 +198,9 @@ absl::Status RedisEngine::PutRestored(DataState next, MonoTime deadline) {
   next.loaded = SavedFile::kAof;
   next.aof_reach = {next.term, ToPosition(0)};
   MAINSTAY_RETURN_IF_ERROR(WriteRestoredNote(options_.data_dir, note));
+  MAINSTAY_RETURN_IF_ERROR(WriteRestoreNote(options_.data_dir, lacks, UnixMillis()));
   MAINSTAY_RETURN_IF_ERROR(dir_.CommitSwap(next));
+  if (!lacks.empty()) Log(LogLevel::kError, "redis", "the restored data may be incomplete", {{"why", lacks}});
   losses_.OnHandover(true);  // what the restore discards is no loss of a failover
   upkeep_.ReviewSoon();
   upkeep_.ReviewIfDue(deadline);
@@ -196,7 +216,7 @@ absl::Status RedisEngine::BootstrapByRestore(const DataState& next, MonoTime dea
   });
   board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(fetched);
-  return PutRestored(next, deadline);
+  return PutRestored(next, /*bootstrap=*/true, deadline);
 }
 
 }  // namespace mainstay::engine::redis

@@ -26,6 +26,19 @@ namespace {
 constexpr int kRounds = 300;  // the parser reports one bad line per run
 constexpr char kNoVectorThreads[] = "vset-force-single-threaded-execution";
 
+// They end redis.conf for as long as they are in force, so that the next agent knows it too.
+std::string ReplayLines() {
+  return "# Until the append-only file is loaded:\n" + ConfLine(kNoVectorThreads, "yes");
+}
+
+// nullopt: redis.conf does not end with them.
+std::optional<std::string> ConfWithoutReplay(const Options& options) {
+  constexpr size_t kMaxConf = 4 << 20;
+  const std::string conf = ReadFile(ConfPath(options), kMaxConf).value_or(""), lines = ReplayLines();
+  if (!conf.ends_with(lines)) return std::nullopt;
+  return conf.substr(0, conf.size() - lines.size());
+}
+
 // No fsync: the file is read once, right away.
 absl::Status WriteTrial(const std::string& path, const std::string& text) {
   unlink(path.c_str());
@@ -98,14 +111,27 @@ void ServerSettings::OnLaunched() {
 
 // Redis 8 writes VADD with the option CAS into its file, and crashes when it replays that in a thread.
 std::string ServerSettings::ConfForReplay() const {
-  return drift_.Knows(kNoVectorThreads) ? ConfLine(kNoVectorThreads, "yes") : "";
+  const bool likely = !program_version_.valkey && program_version_.major >= 8;
+  return likely || drift_.Knows(kNoVectorThreads) ? ReplayLines() : "";
 }
 
+bool ServerSettings::ConfIsForReplay() const { return ConfWithoutReplay(options_).has_value(); }
+
 absl::Status ServerSettings::EndReplay(MonoTime deadline) {
-  if (ConfForReplay().empty()) return absl::OkStatus();
+  const std::optional<std::string> conf = ConfWithoutReplay(options_);
+  if (!conf.has_value()) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "persistence"));
+  if (info.persistence.value_or(PersistenceFacts{}).loading)
+    return absl::UnavailableError("the server still loads its data; the settings take effect after that");
   const Parameters configured = guard_.Active().parameters;
   const auto wanted = configured.find(kNoVectorThreads);
-  return SetParameter(kNoVectorThreads, wanted == configured.end() ? "no" : wanted->second, deadline);
+  MAINSTAY_RETURN_IF_ERROR(
+      SetParameter(kNoVectorThreads, wanted == configured.end() ? "no" : wanted->second, deadline));
+  // The next review tries again, so a full volume need not keep the server closed.
+  if (const absl::Status written = AtomicWriteFile(ConfPath(options_), *conf, {.mode = 0600}); !written.ok())
+    Log(LogLevel::kWarn, "redis", "redis.conf could not be written: check the data volume",
+        {{"error", written}});
+  return absl::OkStatus();
 }
 
 absl::Status ServerSettings::SetParameter(const std::string& name, const std::string& value,

@@ -43,6 +43,7 @@ class ServerSettings {
   void OnLaunched();  // the new process has read redis.conf
   // Lines of redis.conf that only the load of an append-only file needs, and the end of their effect.
   std::string ConfForReplay() const;
+  bool ConfIsForReplay() const;  // redis.conf has them
   absl::Status EndReplay(MonoTime deadline);
 
   absl::Status Apply(MonoTime deadline);

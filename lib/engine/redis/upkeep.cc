@@ -19,6 +19,7 @@ constexpr Duration kUpkeepInterval = std::chrono::seconds(5);
 
 absl::Status Upkeep::Review(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(settings_.Validate(deadline));
+  MAINSTAY_RETURN_IF_ERROR(settings_.EndReplay(deadline));  // the agent that started the server may have died
   // Before and after, to tell the changes of others from these.
   MAINSTAY_RETURN_IF_ERROR(settings_.Compare({}, deadline));
   MAINSTAY_RETURN_IF_ERROR(settings_.Apply(deadline));

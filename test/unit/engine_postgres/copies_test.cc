@@ -8,7 +8,7 @@
 #include <fstream>
 #include <string>
 
-#include "lib/engine/postgres/datadir/restore_note.h"
+#include "lib/engine/common/restore_note.h"
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/volumes.h"
 

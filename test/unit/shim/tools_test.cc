@@ -108,9 +108,11 @@ TEST(ToolsTest, RedisReadsAFileAndEnds) {
 }
 
 TEST(ToolsTest, RedisLoadsRestoredDataWithNoOptionOfTheCaller) {
-  EXPECT_TRUE(Ok(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-load"}));
-  EXPECT_EQ(Check(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-load", "--dir", "/vol/pg/data"}),
-            2);
+  EXPECT_TRUE(Ok(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-load", "1000000"}));
+  EXPECT_FALSE(Ok(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-load"}));
+  EXPECT_EQ(
+      Check(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-load", "1", "--dir", "/vol/pg/data"}),
+      3);
   EXPECT_EQ(Check(Tool::kRedisCheck, {"/vol/pg/data.load.conf", "--mainstay-"}), 1);
 }
 

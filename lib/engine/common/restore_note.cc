@@ -1,5 +1,8 @@
-#include "lib/engine/postgres/datadir/restore_note.h"
+#include "lib/engine/common/restore_note.h"
 
+#include <unistd.h>
+
+#include <cerrno>
 #include <optional>
 #include <utility>
 
@@ -8,9 +11,8 @@
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
-#include "lib/engine/postgres/datadir/datadir.h"
 
-namespace mainstay::engine::postgres {
+namespace mainstay::engine {
 namespace {
 
 constexpr char kRestoreNoteName[] = "mainstay.restore-note";
@@ -29,8 +31,16 @@ absl::StatusOr<std::pair<std::string, std::string>> ReadRestoreNote(const std::s
 
 absl::Status WriteRestoreNote(const std::string& data_dir, const std::string& text, int64_t unix_ms) {
   const std::string path = absl::StrCat(data_dir, "/", kRestoreNoteName);
-  if (text.empty()) return Remove(path);
+  if (text.empty()) {
+    if (unlink(path.c_str()) == 0) return SyncDir(data_dir);
+    return errno == ENOENT ? absl::OkStatus() : ErrnoStatus(errno, "removing", path);
+  }
   return AtomicWriteFile(path, absl::StrCat(FormatUtcSeconds(unix_ms), "\n", text), {.mode = 0600});
+}
+
+absl::StatusOr<std::string> RestoreNoteText(const std::string& data_dir) {
+  MAINSTAY_ASSIGN_OR_RETURN(const auto note, ReadRestoreNote(data_dir));
+  return note.second;
 }
 
 absl::Status RenewRestoreNote(const std::string& data_dir, int64_t unix_ms) {
@@ -48,4 +58,4 @@ std::string RestoreNoteWarning(const std::string& data_dir, int64_t unix_ms) {
                       " in each member's data directory");
 }
 
-}  // namespace mainstay::engine::postgres
+}  // namespace mainstay::engine
