@@ -89,6 +89,11 @@ std::string Ranges(const Catalog& catalog) {
   return out.empty() ? "" : absl::StrCat("there is every second of ", absl::StrJoin(out, ", "));
 }
 
+// Whether an entry of Catalog::damaged is the archive.json of a later archive. Names sort by time.
+bool HidesLaterArchive(const std::string& damage, const ArchiveInfo& info) {
+  return damage > info.Folder() + "~" && absl::StrContains(damage, "/archive.json");
+}
+
 // For the end of an error: what is sought may be among the objects that cannot be read.
 std::string DamageNote(const Catalog& catalog) {
   if (catalog.damaged.empty()) return "";
@@ -239,7 +244,11 @@ absl::StatusOr<Catalog> ReadCatalogOf(store::ObjectStore* store, const ArchiveNa
   MAINSTAY_ASSIGN_OR_RETURN(const Catalog all, ReadCatalog(store, name.cluster, deadline));
   if (name.archive.empty()) return all;
   Catalog out = HistoryOf(all, name.archive);
-  if (!out.archives.empty()) return out;
+  if (!out.archives.empty()) {
+    const ArchiveInfo& named = out.archives.back().info;
+    std::erase_if(out.damaged, [&](const std::string& damage) { return HidesLaterArchive(damage, named); });
+    return out;
+  }
   return absl::NotFoundError(absl::StrCat("there is no archive ", name.archive, " of ", name.cluster, " in ",
                                           store->Describe(), "; see `mainstay backup list`",
                                           DamageNote(all)));
@@ -306,6 +315,14 @@ absl::StatusOr<RestorePlan> PlanRestore(store::ObjectStore* store, const Catalog
   const std::vector<Choice> choices = Choices(catalog, target_ms);
   MAINSTAY_ASSIGN_OR_RETURN(RestorePlan plan, PlanAmong(store, catalog, choices, target_ms, deadline));
   if (target_ms != 0) return plan;
+  // That archive may have begun with a restore, which discarded the end of this one.
+  for (const std::string& damage : catalog.damaged) {
+    if (!HidesLaterArchive(damage, plan.archive)) continue;
+    return absl::DataLossError(
+        absl::StrCat("the newest state is unknown, because a later archive is damaged, ", damage,
+                     ". Or give a time, or name the archive before it: --cluster ", plan.archive.cluster, "/",
+                     plan.archive.id, ", or restore.cluster"));
+  }
   MAINSTAY_ASSIGN_OR_RETURN(const Discarded discarded, FindDiscarded(store, choices[0], plan, deadline));
   if (discarded.later == nullptr) {
     plan.lost = WhyLaterWritesAreLost(catalog, choices[0], plan);

@@ -163,13 +163,19 @@ absl::StatusOr<std::vector<TrialCluster::Answer>> TrialCluster::Ask(
 }
 
 absl::StatusOr<bool> TrialCluster::CanLoad(const std::string& library, const std::string& search_path) {
+  const std::string load = absl::StrCat(
+      "SET log_error_verbosity = verbose\nSET dynamic_library_path = ", EscapedLiteral(search_path),
+      "\nLOAD ", EscapedLiteral(library), "\n");
+  constexpr absl::string_view kOfLoader = ", dfmgr.c:";  // the location of an error of the dynamic loader
   // A library that must be preloaded may end the server, so its exit status says nothing.
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const shim::ToolResult result,
-      TryScript(kFirstDatabase,
-                absl::StrCat("SET log_error_verbosity = verbose\nSET dynamic_library_path = ",
-                             EscapedLiteral(search_path), "\nLOAD ", EscapedLiteral(library), "\n")));
-  return !absl::StrContains(result.err, ", dfmgr.c:");  // the location of an error of the dynamic loader
+  MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult alone, TryScript(kFirstDatabase, load));
+  if (absl::StrContains(alone.err, kOfLoader)) {
+    if (loads_.empty()) return false;
+    MAINSTAY_ASSIGN_OR_RETURN(const shim::ToolResult after, TryScript(kFirstDatabase, loads_ + load));
+    if (!after.ok() || absl::StrContains(after.err, kOfLoader)) return false;
+  }
+  loads_ += load;
+  return true;
 }
 
 absl::Status TrialCluster::Remove() {

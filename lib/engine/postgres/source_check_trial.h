@@ -43,7 +43,7 @@ class TrialCluster {
   // Each question ends with a query for one value.
   absl::StatusOr<std::vector<Answer>> Ask(const char* database, const std::vector<std::string>& questions);
   // Whether the server finds and links the library; its own code may still refuse a session's LOAD.
-  // `search_path`: dynamic_library_path.
+  // It may use the symbols of those asked for before. `search_path`: dynamic_library_path.
   absl::StatusOr<bool> CanLoad(const std::string& library, const std::string& search_path);
   // The shim has killed a program since Create, as it does after each failed bootstrap. Begin again with Create.
   bool killed() const { return killed_; }
@@ -61,6 +61,7 @@ class TrialCluster {
   MonoTime deadline_;
   std::optional<FileLock> lock_;
   bool killed_ = false;
+  std::string loads_;  // the statements for the libraries that CanLoad has accepted
 };
 
 }  // namespace mainstay::engine::postgres

@@ -176,8 +176,10 @@ TEST_F(BranchesTest, ARestoreToATimeThatIsGoneLeavesNoNewestState) {
 TEST_F(BranchesTest, ALaterArchiveWithoutABackupIsNamed) {
   Failover();
   EXPECT_EQ(Plan("")->lost, "");
-  Put("pg/" + NewId(At("10:00:00")) + "/archive.json", "{");
-  EXPECT_THAT(Plan("")->lost, HasSubstr("a later archive is damaged"));
+  const std::string damaged = "pg/" + NewId(At("10:00:00")) + "/archive.json";
+  Put(damaged, "{");
+  EXPECT_THAT(Plan("").status().ToString(), HasSubstr("a later archive is damaged"));
+  ASSERT_EQ(store_->Delete(damaged, MonoTime::Never()), absl::OkStatus());
   const ArchiveInfo later = Successor("the storage was out of reach");
   Put(later.Folder() + HistoryObject(2), "1\t0/500100\tbefore 2026-12-24 03:30:00+00\n");
   const auto plan = Plan("");

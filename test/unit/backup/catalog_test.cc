@@ -200,7 +200,9 @@ TEST_F(CatalogTest, AMissingArchiveJsonIsNamed) {
   Tail(b, File(1, 9), 0, 900, "04:00:00");
   const std::string of_a = a.Folder() + "archive.json", of_b = b.Folder() + "archive.json";
   ASSERT_TRUE(store_->Delete(of_b, In(10s)).ok());
-  EXPECT_THAT(Plan("")->lost, HasSubstr(of_b)) << "the earlier archive is not the newest state";
+  EXPECT_THAT(Plan("").status().ToString(), HasSubstr(of_b)) << "a restore may have discarded the end of a";
+  const auto named = ReadCatalogOf(store_.get(), {"pg", a.id}, In(10s));
+  EXPECT_EQ(PlanRestore(store_.get(), named.value(), 0, In(10s)).value().lost, "");
   EXPECT_THAT(Plan("03:30:00").status().ToString(), HasSubstr(of_b));
   EXPECT_THAT(ReadCatalogOf(store_.get(), {"pg", b.id}, In(10s)).status().ToString(), HasSubstr(of_b));
   Put(of_b, ToJson(b));

@@ -115,10 +115,13 @@ CopyFolders::CopyFolders(std::string data_dir, const std::string& member, const 
 
 std::string CopyFolders::CommonFolderHere(const std::string& at_leader) const {
   std::string common = CommonFolder(at_leader);
+  // DATA.restored.tablespaces/OID, or DATA.restored-1.tablespaces/OID
+  const std::string parent = DirName(common);
+  const size_t suffix = parent.rfind(".restored");
   uint32_t oid = 0;
-  const bool restored =
-      absl::EndsWith(DirName(common), ".tablespaces") && absl::SimpleAtoi(Last(common), &oid);
-  if (!restored || absl::StartsWith(common, data_dir_ + ".")) return common;
+  const bool restored = absl::StrContains(Last(parent), ".restored") &&
+                        absl::EndsWith(parent, ".tablespaces") && absl::SimpleAtoi(Last(common), &oid);
+  if (!restored || parent.substr(0, suffix) == data_dir_) return common;
   return absl::StrCat(data_dir_, ".restored.tablespaces/", oid);
 }
 
