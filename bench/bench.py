@@ -242,8 +242,10 @@ def measure_core(o):
 
 # ---- judging ----
 
-def acknowledged_alone(outage: dict) -> int:
-    return sum(s["alone"] for setup, steps in outage.items() if not setup.endswith("/single") for s in steps.values())
+def acknowledged_alone(outage: dict) -> dict[str, int]:
+    """Of each setup with standbys in which they were counted."""
+    return {setup: sum(s["alone"] for s in steps.values()) for setup, steps in outage.items()
+            if not setup.endswith("/single") and all("alone" in s for s in steps.values())}
 
 
 def judge(data, budgets):
@@ -260,7 +262,8 @@ def judge(data, budgets):
     if outage:
         every = [s for steps in outage.values() for s in steps.values()]
         at_most("acknowledged writes lost", sum(s["lost"] for s in every), budgets["lost"])
-        at_most("writes acknowledged without a standby", acknowledged_alone(outage), budgets["alone"])
+        for setup, alone in acknowledged_alone(outage).items():
+            at_most(f"writes acknowledged without a standby, {setup}", alone, budgets["alone"])
         at_most("two members writable", max(s["overlap_ms"] for s in every), budgets["overlap_ms"], " ms")
     memory = data.get("memory") or {}
     if memory:
@@ -290,14 +293,15 @@ def range_of(s, goal=None):
 def outage_table(outage):
     """A row for each step, a column for each profile and kind of takeover."""
     every = [s for found in outage.values() for s in found.values()]
+    alone = acknowledged_alone(outage)
     back = [found["return"]["max_s"] for found in outage.values() if "return" in found]
     return ["### Write outage", "", f"The table gives the seconds without an acknowledged write, as the median of {max(s['runs'] for s in every)} runs. "
             "Each column is a `profile` and a value of `election.takeover`, and `single` is a cluster of one member.", "",
             "| | " + " | ".join(outage) + " |", "|---" * (len(outage) + 1) + "|",
             *[f"| {what} | " + " | ".join(range_of(found[step], budgets()["outage_s"].get(setup, {}).get(step)) if step in found else ""
                                           for setup, found in outage.items()) + " |" for step, what in TITLES.items()], "",
-            f"Of {sum(s['acknowledged'] for s in every):,} acknowledged writes, {sum(s['lost'] for s in every)} were lost, and "
-            f"{acknowledged_alone(outage)} of those in clusters of three waited for no standby. Two members were writable for "
+            f"Of {sum(s['acknowledged'] for s in every):,} acknowledged writes, {sum(s['lost'] for s in every)} were lost. "
+            + (f"In {', '.join(alone)}, {sum(alone.values())} waited for no standby. " if alone else "") + "Two members were writable for "
             f"{max(s['overlap_ms'] for s in every):.0f} ms." + (f" When the dead machine returned, writes paused for at most {max(back):.2f} s." if back else ""), ""]
 
 

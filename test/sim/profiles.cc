@@ -10,6 +10,7 @@ using M = Moment;
 
 // An isolation that leaves nothing: agents, databases and the store, in and out (World::BeginNet).
 constexpr uint32_t kWholly = (2 + 2 * 4 + 1 * 16) << 16;
+constexpr uint32_t kButTheStore = (2 + 2 * 4) << 16;
 
 const std::vector<Weight>& Everything() {
   static const std::vector<Weight> all = {
@@ -135,7 +136,10 @@ void AddStorage(std::vector<Profile>& p) {
       {.kind = K::power_cut, .weight = 20, .at = Moment::voters_changed, .lo_ms = 3000, .hi_ms = 10000}}});
   // Redis: the copy is in memory, the older file on the disk.
   p.push_back({.name = "resync3", .members_lo = 3, .members_hi = 3, .durability = 1, .takeover = 2, .noise = 0, .per_minute = 20, .aimed_pm = 0, .fast_pm = 1000, .volatile_data = true, .storage_pm = 1000, .weights = {
-      {K::db_crash, 6}, {K::isolate, 8}, {K::switchover, 6}, {K::node_death, 6}, {.kind = K::power_cut, .weight = 10, .at = Moment::copied, .lo_ms = 3000, .hi_ms = 10000}}});
+      {K::db_crash, 6}, {K::isolate, 8}, {K::switchover, 6}, {K::node_death, 6}, {.kind = K::power_cut, .weight = 10, .at = Moment::copied, .lo_ms = 3000, .hi_ms = 10000},
+      // A primary writes on behind a cut and is then replaced, so that its older file is longer than the copy.
+      {K::isolate, 10, M::none, kPrimaryTarget, 10000, 16000, kButTheStore}, {K::cut_store, 10, M::none, kPrimaryTarget, 3500, 5000, kWholly},
+      {K::node_death, 6, M::copied, kPrimaryTarget, 5000, 10000}, {K::db_crash, 6, M::freeze_sent, kOtherTarget}}});
   // Redis is put back to an earlier time.
   p.push_back({.name = "flushed", .members_lo = 1, .members_hi = 5, .durability = 1, .takeover = 2, .volatile_data = true, .storage_pm = 500, .weights = {
       {K::restore_data, 20}, {K::node_death, 6}, {K::agent_crash, 6}, {K::crash_mid_step, 10}, {K::pause_mid_step, 6}, {K::db_crash, 8}, {K::isolate, 8},
