@@ -2,6 +2,7 @@
 """A cluster follows a plain PostgreSQL while things go wrong there, here and between them."""
 import contextlib
 import os
+import signal
 
 import psycopg2
 
@@ -214,6 +215,34 @@ class Following(SourceCase):
         site.ask("demote", "--accept-loss")
         wait_rows(site, 3)
         site.wait_following()
+
+    def test_members_forget_a_timeline_of_which_they_got_only_the_history(self):
+        """As when the standby leader is promoted by hand, and killed before it has sent any WAL of its new timeline."""
+        site, old = self.beside_plain(n=2)
+        leader = site.start().wait_following()
+        replica, before = next(m for m in site.members if m is not leader), site.nonces()
+        histories = [os.path.join(m.data_dir, "pg_wal", "00000002.history") for m in site.members]
+        receiver, end = leader.process("walreceiver"), "SELECT pg_last_wal_replay_lsn()"
+        os.kill(receiver, signal.SIGSTOP)  # so that the new timeline branches off at the end of their WAL
+        try:
+            site.wait("the replica has it all", lambda: leader.superuser(end) == replica.superuser(end), 30)
+            for history in histories:
+                with open(history, "w", encoding="ascii") as f:
+                    f.write(f"1\t{replica.superuser(end)}\tno recovery target specified\n")
+                site.own(history)
+            os.kill(replica.process("walreceiver"), signal.SIGTERM)
+            site.wait("the replica does not stream", lambda: not replica.status()["database"].get("streaming_from"), 30)
+            os.kill(receiver, signal.SIGTERM)
+        finally:
+            os.kill(receiver, signal.SIGCONT)
+        load = self.writes_to(old, *site.members)
+        replica.agent.kill()  # its next agent follows at once, as after a change of the standby leader
+        replica.agent.popen.wait(10)
+        replica.start_agent()
+        site.wait("the histories are gone", lambda: not any(map(os.path.exists, histories)), 120, 0.5)
+        site.wait_following()
+        assert_nothing_lost(load, old, *site.members)
+        self.assertEqual(site.nonces(), before)
 
     def test_a_standby_leader_that_is_promoted_by_hand_acknowledges_nothing(self):
         site, old = self.beside_plain(n=3)

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -125,6 +126,20 @@ absl::Status Follower::Discard(Connection* session, const Target& target, const 
   return Rejoin(session, target, facts, ancestry, deadline);
 }
 
+// A server that has the history of a later timeline than its upstream's refuses to stream, also if that timeline
+// was abandoned before it got any of its WAL. Only a restart makes it forget.
+absl::StatusOr<bool> Follower::StopToForgetTimeline(const PrimaryInfo& facts, MonoTime deadline) {
+  const std::string history = dir_.In(absl::StrFormat("pg_wal/%08X.history", facts.timeline + 1));
+  if (!Exists(history)) return false;
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(std::min(deadline, BootClock().Now() + seconds(30))));
+  MAINSTAY_ASSIGN_OR_RETURN(const ControlData control, binaries_.ReadControlData(deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const Position end, wal_.OnDisk(control, deadline));
+  if (end.timeline > facts.timeline)
+    return absl::UnavailableError("the timeline changed during the comparison");
+  MAINSTAY_RETURN_IF_ERROR(Remove(history));
+  return true;
+}
+
 absl::Status Follower::FollowRunning(Connection* session, const Target& target, const PrimaryInfo& facts,
                                      MonoTime deadline) {
   const bool same = conf_.role_known() && conf_.role().leader == target.member.name &&
@@ -150,6 +165,10 @@ absl::Status Follower::FollowRunning(Connection* session, const Target& target, 
     return Discard(session, target, facts, at, ancestry, deadline);
   }
   MAINSTAY_RETURN_IF_ERROR(Remove(dir_.path() + kFreshFile));
+  if (facts.in_recovery) {
+    MAINSTAY_ASSIGN_OR_RETURN(const bool stopped, StopToForgetTimeline(facts, deadline));
+    if (stopped) return FollowStopped(session, target, facts, deadline);
+  }
   MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
   return Attach(target, deadline);
 }

@@ -56,6 +56,8 @@ class Follower {
   absl::StatusOr<Ancestry> Compare(Connection* session, const Target& target, const PrimaryInfo& facts,
                                    Position* at, MonoTime deadline);
   absl::Status Attach(const Target& target, MonoTime deadline);
+  // For data that are an ancestor of the target's. Returns whether the server was stopped.
+  absl::StatusOr<bool> StopToForgetTimeline(const PrimaryInfo& facts, MonoTime deadline);
   // Rewinds or clones data that are no ancestor of the target's.
   absl::Status Discard(Connection* session, const Target& target, const PrimaryInfo& facts,
                        const Position& at, const Ancestry& ancestry, MonoTime deadline);

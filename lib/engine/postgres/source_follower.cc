@@ -234,6 +234,12 @@ absl::Status SourceFollower::Follow(const election::EngineRequest& op, election:
   MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, leader_.Ask(session, *target, soon));
   Position at;
   MAINSTAY_ASSIGN_OR_RETURN(const Ancestry ancestry, Compare(*target, facts, &at, soon));
+  if (ancestry.ancestor && !facts.in_recovery) {
+    MAINSTAY_ASSIGN_OR_RETURN(const bool stopped, follower_.StopToForgetTimeline(facts, deadline));
+    // The election starts it again.
+    if (stopped)
+      return absl::UnavailableError("restarting, to forget a timeline that the source does not have");
+  }
   if (ancestry.ancestor) {
     MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, *target, soon));
     return follower_.Attach(*target, soon);
