@@ -88,6 +88,7 @@ bool MountPrivateProc() {
   const char* env[kMaxEnv + 1] = {};
   memcpy(env, o.env, sizeof o.env);
   env[o.env_count] = ExcuseReusedPid(o, mode);
+  AddProtoDist(o, env);
   execve(path, const_cast<char* const*>(argv), const_cast<char* const*>(env));
   fail(wire::Code::kExec, errno);
   _exit(127);

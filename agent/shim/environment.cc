@@ -1,11 +1,15 @@
 #include "agent/shim/environment.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace mainstay::shimd {
 namespace {
+
+constexpr const char* kArguments = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=";
 
 // Set by charts where the user gave the container variables. Not an option, which an older shim would refuse.
 bool KeepsEnvironment(char** environ_in) {
@@ -106,7 +110,6 @@ void MakeRabbitEnvironment(char** environ_in, Options* o) {
                                       "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=",
                                       "RABBITMQ_SERVICE_",
                                       "RABBITMQ_PORT"};
-  constexpr const char* kArguments = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=";
   static char fixed[12][1200], sets[kMaxSets][300];
   static char path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
   static char input[] = "RABBITMQ_ALLOW_INPUT=1";  // makes the script exec the broker
@@ -188,6 +191,32 @@ const char* ExcuseReusedPid(const Options& o, shim::wire::Mode mode) {
   static char variable[48];
   Text(variable, sizeof variable).Add("PG_GRANDPARENT_PID=").Add(number);
   return variable;
+}
+
+bool SetsProtoDist(const Options& o) {
+  if (o.engine != Engine::kRabbitmq) return false;
+  for (size_t i = 0; i < o.env_count; ++i) {
+    if (strstr(o.env[i], "-proto_dist") != nullptr || strstr(o.env[i], "-ssl_dist_opt") != nullptr)
+      return false;
+  }
+  return true;
+}
+
+void AddProtoDist(const Options& o, const char** env) {
+  if (!SetsProtoDist(o)) return;
+  constexpr char kMark[] = "# proto_dist ";
+  char path[1100], head[sizeof kMark] = {};
+  Text(path, sizeof path).Add(o.paths.data_dir).Add(".conf");
+  const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (fd < 0) return;
+  const bool wanted = read(fd, head, sizeof head - 1) > 0 && strcmp(head, kMark) == 0;
+  close(fd);
+  static char variable[2400];
+  for (size_t i = 0; wanted && i < o.env_count; ++i) {
+    if (strncmp(env[i], kArguments, strlen(kArguments)) != 0) continue;
+    Text(variable, sizeof variable).Add(env[i]).Add(" -args_file ").Add(o.paths.data_dir).Add(".args");
+    env[i] = variable;
+  }
 }
 
 size_t ToolEnvironment(const Options& o, shim::wire::Tool tool, const char** out) {

@@ -15,6 +15,12 @@ void MakeEnvironment(char** environ_in, Options* o);
 // which pg_ctl excuses such an id, or null. PostgreSQL still checks that nothing uses the old shared memory.
 const char* ExcuseReusedPid(const Options& o, shim::wire::Mode mode);
 
+// Whether the agent may choose the transport between RabbitMQ's brokers: the user's arguments do not.
+bool SetsProtoDist(const Options& o);
+// In a child. Adds the agent's arguments for that transport to `env`, a copy of the options' environment, if
+// rabbitmq.conf asks for them (lib/rabbitmq/conf/distribution.h).
+void AddProtoDist(const Options& o, const char** env);
+
 // Writes a tool's environment to `out` (capacity kMaxEnv + 2) and returns the count. Tools run in the C
 // locale because their output is parsed. The exception is initdb, which gives the cluster the locale of its
 // environment.
