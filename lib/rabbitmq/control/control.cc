@@ -94,9 +94,22 @@ absl::StatusOr<Shortage> Control::ShortageOf(const Alarm& alarm) {
   return out;
 }
 
+// Before 4.0, RabbitMQ reads its cluster files through file_handle_cache:with_handle. If that process starts
+// during such a read, it crashes at the release of a handle that it never counted, and the boot fails.
+absl::Status Control::CheckFilesReadable(const Budget& budget, const Traits& traits) {
+  if (traits.major >= 4) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const Term cache,
+                            Ask(budget, {"erlang", "whereis"}, {Term::Atom("file_handle_cache")}));
+  if (!cache.IsAtom("undefined")) return absl::OkStatus();
+  MAINSTAY_ASSIGN_OR_RETURN(const Term boot, Ask(budget, {"rabbit_boot_state", "get"}));
+  if (boot.IsAtom(ToString(BootState::kStopped))) return absl::OkStatus();
+  return absl::UnavailableError("the broker's file handle cache is not running");
+}
+
 absl::StatusOr<ClusterMembers> Control::Members() {
   const Budget budget;
   MAINSTAY_ASSIGN_OR_RETURN(const Traits traits, AskTraits(budget));
+  MAINSTAY_RETURN_IF_ERROR(CheckFilesReadable(budget, traits));
   ClusterMembers out;
   MAINSTAY_ASSIGN_OR_RETURN(out.all, AskNodes(budget, traits.members));
   MAINSTAY_ASSIGN_OR_RETURN(out.running, AskNodes(budget, traits.running_members));
@@ -136,6 +149,7 @@ absl::StatusOr<std::vector<std::string>> Control::NodesAtShutdown() {
     return absl::UnimplementedError(absl::StrCat(
         "RabbitMQ ", traits.major, ".", traits.minor,
         " with Khepri does not record which nodes ran at shutdown: the start order does not matter"));
+  MAINSTAY_RETURN_IF_ERROR(CheckFilesReadable(budget, traits));
   MAINSTAY_ASSIGN_OR_RETURN(const Term files, Ask(budget, traits.cluster_status));
   MAINSTAY_ASSIGN_OR_RETURN(ClusterFiles parsed, ParseClusterFiles(files));
   return std::move(parsed.running_at_shutdown);

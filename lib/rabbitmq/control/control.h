@@ -124,6 +124,7 @@ class Control {
   absl::Status LeaveStreamCoordinator(const Budget& budget, const std::string& node);
   absl::Status DropReplicas(const Budget& budget, const std::string& dead_node);
   absl::Status CheckStreamLeaders(const Budget& budget, const std::string& dead_node);
+  absl::Status CheckFilesReadable(const Budget& budget, const Traits& traits);
   absl::StatusOr<bool> IsDraining(const Budget& budget);
   absl::Status SetDraining(bool drain);
 

@@ -86,6 +86,7 @@ TEST(Control, NoPartitionsWithoutMnesia) {
 
 TEST(Control, MembersByVersion) {
   Node old("3.10.8");
+  old.Says("erlang:whereis/1", "pid");
   old.Says("rabbit_nodes:all/0", "['r@a','r@b']");
   old.Says("rabbit_nodes:all_running/0", "['r@a']");
   old.Says("rabbit_mnesia:cluster_nodes/1", "['r@b']");
@@ -99,6 +100,19 @@ TEST(Control, MembersByVersion) {
   const auto n = Control(&later, "r@a").Members();
   ASSERT_TRUE(n.ok()) << n.status();
   EXPECT_EQ(n->disc, n->all);
+}
+
+TEST(Control, ReadsNoClusterFileEarlyInTheBoot) {
+  Node node("3.10.8");
+  node.Says("erlang:whereis/1", "undefined");
+  node.Says("rabbit_boot_state:get/0", "booting");
+  node.Says("rabbit_node_monitor:read_cluster_status/0", "{['r@a'],['r@a'],['r@a']}");
+  Control control(&node, "r@a");
+  EXPECT_TRUE(absl::IsUnavailable(control.Members().status()));
+  EXPECT_TRUE(absl::IsUnavailable(control.NodesAtShutdown().status()));
+  EXPECT_THAT(node.calls, Not(Contains(HasSubstr("rabbit_node"))));
+  node.Says("rabbit_boot_state:get/0", "stopped");
+  EXPECT_TRUE(control.NodesAtShutdown().ok());
 }
 
 TEST(Control, DrainIsJudgedByTheNodesOwnMark) {
@@ -302,6 +316,7 @@ TEST(Control, ReadsTheRest) {
   Node node("3.10.8");
   node.Says("rabbit:is_running/0", "true");
   node.Says("rabbit_nodes:persistent_cluster_id/0", "<<\"rabbitmq-cluster-id-x\">>");
+  node.Says("erlang:whereis/1", "pid");
   node.Says("rabbit_node_monitor:read_cluster_status/0", "{['r@a'],['r@a'],['r@a']}");
   node.Says("rabbit_quorum_queue:list_with_minimum_quorum_for_cli/0", "[]");
   Control control(&node, "r@a");
