@@ -8,8 +8,10 @@
 
 #include <ctime>
 
+#include "agent/shim/environment.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
+#include "lib/shim/wire/ssl_mode.h"
 
 namespace mainstay::shimd {
 namespace {
@@ -313,7 +315,9 @@ void Shim::FillState(wire::State* out) const {
   out->kind = db_.kind;
   out->flags = protection_ | (db_.pending && db_.stop_asked ? static_cast<uint32_t>(wire::kStopAsked) : 0U) |
                (terminating_ ? static_cast<uint32_t>(wire::kIsTerminating) : 0U) |
-               (cpu_.computing ? static_cast<uint32_t>(wire::kComputing) : 0U);
+               (cpu_.computing ? static_cast<uint32_t>(wire::kComputing) : 0U) |
+               (shim::SetsSslMode(options_->env) ? wire::kOwnSslMode : wire::kDefaultSslMode);
+  if (SetsProtoDist(*options_)) out->flags |= wire::kSetsProtoDist;
   out->tool_id = tool_.id;
   out->last_tool_id = last_tool_.id;
   out->last_tool_end = last_tool_.end;

@@ -307,7 +307,10 @@ enum StateFlags : uint32_t {
   kOomProtected = 4,  // oom_score_adj was lowered
   kStopAsked = 8,     // a fast or immediate shutdown was asked for
   kIsTerminating = 16,
-  kComputing = 32,  // the main process has used the CPU lately: since the state was asked for before
+  kComputing = 32,       // the main process has used the CPU lately: since the state was asked for before
+  kDefaultSslMode = 64,  // the environment of the server and its tools leaves libpq's sslmode at `prefer`
+  kOwnSslMode = 128,     // it does not; an older shim sets neither
+  kSetsProtoDist = 256,  // the agent may choose the transport between RabbitMQ's brokers
 };
 struct State {
   uint64_t nonce;
