@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include <algorithm>
 
@@ -109,8 +110,9 @@ void Stream::ClearInterrupt() {
 
 IoStatus Stream::Wait(short events, MonoTime deadline) const {
   for (;;) {
-    pollfd fds[2] = {{wake_.get(), POLLIN, 0}, {socket_.get(), events, 0}};
-    const int n = poll(fds, 2, PollMs(deadline));
+    pollfd fds[3] = {{wake_.get(), POLLIN, 0}, {socket_.get(), events, 0}, {cancel_fd_, POLLIN, 0}};
+    const int n = poll(fds, 3, PollMs(deadline));
+    if (n > 0 && fds[2].revents != 0) return {Io::kInterrupted, "cancelled"};
     uint64_t count = 0;
     if (n > 0 && fds[0].revents != 0 && read(wake_.get(), &count, sizeof count) > 0)
       return {Io::kInterrupted, "interrupted"};
@@ -161,6 +163,19 @@ IoStatus Stream::Connect(const StreamTarget& target, const std::shared_ptr<SSL_C
   if (last.io == Io::kTimeout)
     last = {Io::kUnreachable, absl::StrCat("no connection to ", peer_, " in time")};
   return last;
+}
+
+IoStatus Stream::ConnectUnix(const std::string& path) {
+  ssl_.reset();
+  peer_ = path;
+  sockaddr_un address{.sun_family = AF_UNIX};
+  if (path.copy(address.sun_path, sizeof address.sun_path - 1) < path.size())
+    return {Io::kUnreachable, path + " is too long for a unix socket"};
+  socket_.reset(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (socket_.valid() &&
+      connect(socket_.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
+    return {};
+  return {Io::kUnreachable, absl::StrCat("connecting to ", path, ": ", ErrnoText(errno))};
 }
 
 IoStatus Stream::StartTls(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context,

@@ -1,5 +1,5 @@
-// A TCP client connection, with or without TLS. Connect, handshake, write and read each have a deadline and
-// can be interrupted.
+// A client connection by TCP, with or without TLS, or to a unix socket. Connect, handshake, write and read each
+// have a deadline and can be interrupted.
 //
 //   Stream stream;
 //   IoStatus s = stream.Connect(target, context, deadline);
@@ -74,12 +74,15 @@ class Stream {
   static constexpr Duration kUserTimeout = std::chrono::seconds(10);
 
   Stream();
+  // In place of Interrupt: each wait ends with kInterrupted while `cancel_fd` is readable. -1: never.
+  explicit Stream(int cancel_fd) : cancel_fd_(cancel_fd) {}
   ~Stream();
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
 
   // `context` null: no TLS.
   IoStatus Connect(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context, MonoTime deadline);
+  IoStatus ConnectUnix(const std::string& path);  // never waits: it fails if the backlog is full
   // TLS on a plain connection that a proxy has made a tunnel to `target`.
   IoStatus StartTls(const StreamTarget& target, const std::shared_ptr<SSL_CTX>& context, MonoTime deadline);
   // Writes all of `bytes`. *sent: whether any of them may have been sent.
@@ -114,6 +117,7 @@ class Stream {
   IoStatus ReadPlain(char* to, size_t* size, MonoTime deadline);
 
   UniqueFd wake_;  // eventfd
+  int cancel_fd_ = -1;
   UniqueFd socket_;
   std::string peer_;  // "10.0.0.1:6443", for texts
   std::shared_ptr<SSL_CTX> context_;

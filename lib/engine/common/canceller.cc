@@ -14,20 +14,8 @@ Canceller::Canceller() : event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 void Canceller::Cancel() {
   const std::lock_guard<std::mutex> lock(mutex_);
   cancelled_.store(true, std::memory_order_release);
-  for (const auto* interrupt : interrupts_) (*interrupt)();
   const uint64_t one = 1;
   if (write(event_.get(), &one, sizeof one) < 0) return;  // full: readable already
-}
-
-void Canceller::Interruptible(const std::function<void()>& wait,
-                              const std::function<void()>& interrupt) const {
-  std::unique_lock<std::mutex> lock(mutex_);
-  const auto place = interrupts_.insert(interrupts_.end(), &interrupt);
-  if (cancelled()) interrupt();
-  lock.unlock();
-  wait();
-  lock.lock();
-  interrupts_.erase(place);
 }
 
 void Canceller::Clear() {

@@ -6,8 +6,6 @@
 #define MAINSTAY_LIB_ENGINE_COMMON_CANCELLER_H_
 
 #include <atomic>
-#include <functional>
-#include <list>
 #include <mutex>
 
 #include "absl/status/status.h"
@@ -25,14 +23,11 @@ class Canceller {
   int fd() const { return event_.get(); }  // readable once cancelled, for use with poll()
   // Sleeps, at most until `deadline`; Cancelled or DeadlineExceeded when there is no time left.
   absl::Status Sleep(Duration pause, MonoTime deadline) const;
-  // For a wait that cannot poll fd(): runs `wait`, and has a cancellation call `interrupt`, on any thread.
-  void Interruptible(const std::function<void()>& wait, const std::function<void()>& interrupt) const;
 
  private:
   std::atomic<bool> cancelled_{false};
   UniqueFd event_;
-  mutable std::mutex mutex_;  // guards what follows
-  mutable std::list<const std::function<void()>*> interrupts_;
+  std::mutex mutex_;  // keeps the flag and the event in step
 };
 
 }  // namespace mainstay::engine

@@ -68,7 +68,7 @@ absl::Status Connection::Connect(const Endpoint& e, MonoTime deadline) {
   Close();
   if (canceller_ != nullptr && canceller_->cancelled()) return absl::CancelledError(kCancelledText);
   reader_ = RespReader(e.max_reply);
-  stream_ = std::make_unique<Transport>(canceller_);
+  stream_ = std::make_unique<net::Stream>(canceller_ == nullptr ? -1 : canceller_->fd());
   const net::StreamTarget target{
       .host = e.host, .port = e.port, .server_name = e.host, .any_name = e.any_name, .ipv4_first = true};
   const net::IoStatus io =
@@ -112,7 +112,8 @@ absl::StatusOr<size_t> Connection::ReadRaw(char* buffer, size_t size, MonoTime d
 // Any failure closes the connection, because a half-sent command cannot be resumed.
 absl::Status Connection::WriteRaw(absl::string_view bytes, MonoTime deadline) {
   if (!open()) return absl::UnavailableError(kNotConnected);
-  const net::IoStatus io = stream_->Write(bytes, deadline);
+  bool sent = false;
+  const net::IoStatus io = stream_->Write(bytes, deadline, &sent);
   if (io.ok()) return absl::OkStatus();
   if (io.io != net::Io::kClosed) return Broken(io);
   // A server that refuses a connection says why and closes it, perhaps before the first command is sent.

@@ -19,7 +19,7 @@
 #include "lib/base/time.h"
 #include "lib/engine/common/canceller.h"
 #include "lib/engine/redis/hiredis_reply.h"
-#include "lib/engine/redis/transport.h"
+#include "lib/net/stream.h"
 
 namespace mainstay::engine::redis {
 
@@ -72,7 +72,7 @@ class Connection {
   absl::StatusOr<Reply> Read(MonoTime deadline);
 
   const Canceller* canceller_;
-  std::unique_ptr<Transport> stream_;
+  std::unique_ptr<net::Stream> stream_;
   RespReader reader_;
   std::vector<Reply> received_;  // by a Receive that timed out
   size_t owed_ = 0;
