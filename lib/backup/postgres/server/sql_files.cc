@@ -89,6 +89,10 @@ absl::StatusOr<std::string> SqlFiles::Read(const std::string& name, uint64_t byt
 }  // namespace
 
 absl::StatusOr<LinkedFiles> CollectLinkedFiles(const ServerLogin& login) {
+  // SQL does not show links, and the directory is on another machine.
+  if (!absl::StartsWith(login.host, "/"))
+    return LinkedFiles{
+        .left_out = {"any symbolic links in the data directory: it was read over the network"}};
   SqlFiles files(login);
   return CollectLinkedFiles(&files);
 }
