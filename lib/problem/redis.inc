@@ -46,7 +46,13 @@ MAINSTAY_PROBLEM(kRedisLinksPlain, "redis.links-plain", kDatabase, kWarning, kLa
     "Remove the cause that is named, or silence this if the network is trusted.")
 MAINSTAY_PROBLEM(kRedisLinkFails, "redis.link-fails", kDatabase, kWarning, kLasting,
     "The primary is not reached by TLS, and plain text is not tried",
-    "Check the primary's certificate, and remove any proxy between the members that ends TLS.")
+    "Open its TLS port to the members, check its certificate, and remove any proxy between the members that ends TLS.")
+MAINSTAY_PROBLEM(kRedisNoPort, "redis.no-port", kDatabase, kCritical, kOfRun,
+    "The primary requires TLS and has no TLS port, so no client can connect",
+    "Remove the cause that is named, or remove `tls.required`.")
+MAINSTAY_PROBLEM(kRedisSharedCa, "redis.shared-ca", kCertificate, kRisk, kLasting,
+    "The members trust every certificate of a CA that Mainstay did not make",
+    "Use a CA that signs only for this cluster, and then silence this.")
 MAINSTAY_PROBLEM(kRedisTransport, "redis.tls-replication", kDatabase, kWarning, kLasting,
     "Redis does not take the TLS setting for its next link",
     "Correct its TLS files; its log has the cause.")

@@ -25,15 +25,6 @@ using Bio = std::unique_ptr<BIO, int (*)(BIO*)>;
 
 int NoPassphrase(char*, int, int, void*) { return -1; }  // or OpenSSL would prompt
 
-// Takes ownership of `source`.
-template <typename T, typename Read>
-std::unique_ptr<T, void (*)(T*)> ReadPem(BIO* source, Read read, void (*release)(T*)) {
-  const Bio owned(source, &BIO_free);
-  T* const found = source == nullptr ? nullptr : read(source, nullptr, &NoPassphrase, nullptr);
-  ERR_clear_error();  // libpq reads this thread's queue
-  return {found, release};
-}
-
 std::string PemOf(X509* certificate) {
   const Bio out(BIO_new(BIO_s_mem()), &BIO_free);
   if (certificate == nullptr || out == nullptr || PEM_write_bio_X509(out.get(), certificate) != 1) return "";
@@ -43,8 +34,12 @@ std::string PemOf(X509* certificate) {
 }
 
 std::string LeafOf(const std::string& chain) {
-  BIO* const text = BIO_new_mem_buf(chain.data(), static_cast<int>(chain.size()));
-  return PemOf(ReadPem(text, &PEM_read_bio_X509_AUX, &X509_free).get());
+  const Bio text(BIO_new_mem_buf(chain.data(), static_cast<int>(chain.size())), &BIO_free);
+  const std::shared_ptr<X509> leaf(
+      text == nullptr ? nullptr : PEM_read_bio_X509_AUX(text.get(), nullptr, &NoPassphrase, nullptr),
+      &X509_free);
+  ERR_clear_error();  // libpq reads this thread's queue
+  return PemOf(leaf.get());
 }
 
 // Nothing is sent over the connection, so nothing is verified. This also gets the certificate of a server
@@ -79,17 +74,6 @@ absl::StatusOr<std::string> ServedCertificate(const CertificateWatch::Listener& 
 }
 
 }  // namespace
-
-std::string KeyPairProblem(const std::string& cert_file, const std::string& key_file, bool has_passphrase) {
-  const auto cert = ReadPem(BIO_new_file(cert_file.c_str(), "r"), &PEM_read_bio_X509_AUX, &X509_free);
-  if (cert == nullptr) return cert_file + " is no certificate in PEM format";
-  if (has_passphrase) return "";
-  const auto key = ReadPem(BIO_new_file(key_file.c_str(), "r"), &PEM_read_bio_PrivateKey, &EVP_PKEY_free);
-  if (key == nullptr) return key_file + " is no private key in PEM format, or has a passphrase";
-  if (X509_check_private_key(cert.get(), key.get()) == 1) return "";
-  ERR_clear_error();
-  return absl::StrCat(key_file, " is not the key of the certificate ", cert_file);
-}
 
 std::vector<std::string> LocalHosts(absl::string_view addresses) {
   std::vector<std::string> out;

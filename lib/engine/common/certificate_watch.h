@@ -21,8 +21,6 @@
 
 namespace mainstay::engine {
 
-// Why these files are no certificate with its key, or "". A key that has a passphrase is not checked.
-std::string KeyPairProblem(const std::string& cert_file, const std::string& key_file, bool has_passphrase);
 // Where this machine reaches a server with this listen_addresses or bind.
 std::vector<std::string> LocalHosts(absl::string_view addresses);
 // Changes when the file is written or replaced; "" if the agent does not see it.

@@ -6,17 +6,26 @@
 
 #include <memory>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/file.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/base/strings.h"
 
 namespace mainstay::engine {
 namespace {
 
 constexpr size_t kMaxPemBytes = 1 << 20;
 
-// Loads the pair as a server does.
+absl::StatusOr<std::string> ReadPair(const MemberTls& tls) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string chain, ReadMountedFile(tls.cert, kMaxPemBytes));
+  if (tls.key.empty()) return chain;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string key, ReadMountedFile(tls.key, kMaxPemBytes));
+  return chain == key ? chain : absl::StrCat(chain, "\n", key);
+}
+
+// Loads the pair as a server does. Without `unusable`, only what every server refuses counts.
 std::string LoadProblem(const MemberTls& tls, const std::string& pair, const CertificateCheck& unusable) {
   const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_server_method()), &SSL_CTX_free);
   const std::shared_ptr<BIO> text(BIO_new_mem_buf(pair.data(), static_cast<int>(pair.size())), &BIO_free);
@@ -24,7 +33,8 @@ std::string LoadProblem(const MemberTls& tls, const std::string& pair, const Cer
   SSL_CTX_set_security_level(context.get(), 2);  // as the servers of Debian and Red Hat have it
   char no_passphrase[] = "";                     // or OpenSSL would prompt
   const auto next = [&] {
-    return std::shared_ptr<X509>(PEM_read_bio_X509(text.get(), nullptr, nullptr, no_passphrase), &X509_free);
+    return std::shared_ptr<X509>(PEM_read_bio_X509_AUX(text.get(), nullptr, nullptr, no_passphrase),
+                                 &X509_free);
   };
   const std::shared_ptr<X509> leaf = next();
   if (leaf == nullptr) return tls.cert + " is no certificate in PEM format";
@@ -32,27 +42,44 @@ std::string LoadProblem(const MemberTls& tls, const std::string& pair, const Cer
   while (const std::shared_ptr<X509> issuer = next())
     strong = strong && SSL_CTX_add1_chain_cert(context.get(), issuer.get()) == 1;
   if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
-    return absl::StrCat(tls.cert, " or ", tls.key, " is incomplete");
-  if (!strong) return tls.cert + " has too weak a key or signature";
+    return absl::StrCat(tls.cert, tls.key.empty() ? "" : " or ", tls.key, " is incomplete");
+  if (!strong && unusable) return tls.cert + " has too weak a key or signature";
+  if (tls.key.empty()) return "";
   if (BIO_reset(text.get()) != 1) return "OpenSSL cannot read the key";
   const std::shared_ptr<EVP_PKEY> key(PEM_read_bio_PrivateKey(text.get(), nullptr, nullptr, no_passphrase),
                                       &EVP_PKEY_free);
   if (key == nullptr) return tls.key + " is no private key in PEM format, or has a passphrase";
   if (X509_check_private_key(leaf.get(), key.get()) != 1)
     return absl::StrCat(tls.key, " is not the key of the certificate ", tls.cert);
-  const std::string objection = unusable(leaf.get());
+  const std::string objection = unusable ? unusable(leaf.get()) : "";
   return objection.empty() ? "" : absl::StrCat(tls.cert, " ", objection);
 }
 
 }  // namespace
 
+std::string KeyPairProblem(const std::string& cert_file, const std::string& key_file, bool has_passphrase) {
+  const MemberTls files{.cert = cert_file, .key = has_passphrase ? "" : key_file};
+  const absl::StatusOr<std::string> pair = ReadPair(files);
+  std::string problem = pair.ok() ? LoadProblem(files, *pair, nullptr) : std::string(pair.status().message());
+  ERR_clear_error();  // libpq reads this thread's queue
+  return problem;
+}
+
+std::string FallbackPath(const std::string& shim_socket, const std::string& file,
+                         const std::string& key_file) {
+  return absl::StrCat(shim_socket, ".", absl::Hex(Fnv1a64(absl::StrCat(file, "\n", key_file))), ".pem");
+}
+
 absl::Status CopyKeyPair(const MemberTls& tls, const std::string& copy, const CertificateCheck& unusable) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string chain, ReadMountedFile(tls.cert, kMaxPemBytes));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string key, ReadMountedFile(tls.key, kMaxPemBytes));
-  const std::string pair = chain == key ? chain : absl::StrCat(chain, "\n", key);
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string pair, ReadPair(tls));
   // This also replaces a copy whose mode somebody has widened.
   if (const auto present = ReadPasswordFile(copy, pair.size()); present.ok() && *present == pair)
     return absl::OkStatus();
+  // A parameter or a symbolic link could name it.
+  const std::string withheld =
+      tls.withheld_key.empty() ? "" : ReadMountedFile(tls.withheld_key, kMaxPemBytes).value_or("");
+  if (!withheld.empty() && absl::StrContains(pair, withheld))
+    return absl::FailedPreconditionError(tls.key + " is the agent's key, which the server must not get");
   const std::string problem = LoadProblem(tls, pair, unusable);
   ERR_clear_error();  // libpq reads this thread's queue
   if (!problem.empty()) return absl::FailedPreconditionError(problem);

@@ -134,12 +134,13 @@ absl::Status ConfStore::WriteRole(const std::string& dir, const RoleState& role)
 }
 
 absl::Status ConfStore::KeepCertificate(MonoTime deadline) {
-  if (!options_.tls.offered() || !role_known_) return absl::OkStatus();
+  Settings settings = guard_.Active();
+  if (!role_known_ || !(options_.tls.offered() || settings.parameters.contains("ssl_cert_file")))
+    return absl::OkStatus();
   if (certificate_.NeedsLibrary()) {
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql("SHOW ssl_library", {}, deadline));
     certificate_.SetLibrary(rows.text(0, 0));
   }
-  Settings settings = guard_.Active();
   const bool certified = certificate_.AddTo(dir_.path(), &settings);
   if (certificate_loaded_ == certified) return absl::OkStatus();
   MAINSTAY_RETURN_IF_ERROR(WriteRole(dir_.path(), role_));

@@ -66,7 +66,7 @@ class ConfStore {
   absl::Status AwaitSetting(const char* name, const std::string& value, MonoTime deadline);
 
   MemberCertificate& certificate() { return certificate_; }
-  // Turns ssl on or off in a running server, if the use of the member's certificate has changed. TlsCheck loads
+  // Tells a running server if it is to use a copy of its certificate, or no longer. TlsCheck loads
   // a renewed one.
   absl::Status KeepCertificate(MonoTime deadline);
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/string_view.h"
+#include "lib/shim/wire/ssl_mode.h"
 
 namespace mainstay::engine::postgres {
 namespace {
@@ -23,6 +24,13 @@ bool OnlyTightensTls(absl::string_view entry) {
 }
 
 }  // namespace
+
+bool IgnoresRootCertificate() { return !shim::SetsSslMode(environ); }
+
+void RequireChannelBinding(std::vector<std::pair<std::string, std::string>>* login) {
+  login->emplace_back("channel_binding", "require");
+  if (IgnoresRootCertificate()) login->emplace_back("sslrootcert", "/dev/null/none");
+}
 
 // By prefix, because each release of libpq adds variables. None of them begins with "PG_".
 void ClearLibpqEnvironment() {

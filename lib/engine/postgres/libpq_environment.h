@@ -4,11 +4,20 @@
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_LIBPQ_ENVIRONMENT_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_LIBPQ_ENVIRONMENT_H_
 
+#include <string>
+#include <utility>
+#include <vector>
+
 namespace mainstay::engine::postgres {
 
 // Removes PGPASSWORD, PGHOST and all their like from this process, except those that only tighten TLS,
 // such as PGSSLMODE=verify-full. Call it before the first thread starts.
 void ClearLibpqEnvironment();
+
+// By default libpq checks the CA if it finds a root.crt, and takes plain text if that fails. Such a file was put
+// there for other servers, so a login to a member ignores it, unless the environment insists on TLS.
+bool IgnoresRootCertificate();
+void RequireChannelBinding(std::vector<std::pair<std::string, std::string>>* login);
 
 }  // namespace mainstay::engine::postgres
 

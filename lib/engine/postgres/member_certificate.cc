@@ -32,6 +32,11 @@ std::string UnfitForClients(X509* certificate, bool replaces) {
   return replaces && X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0 ? "has expired" : "";
 }
 
+bool LacksDigest(X509* certificate) {
+  const int signature = X509_get_signature_nid(certificate);
+  return signature == NID_ED25519 || signature == NID_ED448;
+}
+
 // The first parameter that sets up TLS, or "". With ssl off nobody has seen whether the server starts with it.
 std::string OwnTlsParameter(const std::map<std::string, std::string>& parameters) {
   for (const auto& parameter : parameters) {
@@ -41,14 +46,18 @@ std::string OwnTlsParameter(const std::map<std::string, std::string>& parameters
   return "";
 }
 
+bool TurnsSslOn(const std::string& value) {
+  bool on = false;
+  return absl::SimpleAtob(value, &on) ? on : absl::EqualsIgnoreCase(value, "on");
+}
+
 // Whether TLS is meant to be on although the user's parameters name no certificate. `expected`: unless they say
 // otherwise. postgresql.conf cannot turn it off then, since a restore writes ssl = off there.
 bool NeedsMembersFiles(const std::string& dir, const Settings& settings, bool expected) {
   std::map<std::string, std::string> later = ReadOwnConf(dir, "postgresql.auto.conf");
   for (const auto& [name, value] : settings.parameters) later.emplace(absl::AsciiStrToLower(name), value);
   if (later.contains("ssl_cert_file") || later.contains("ssl_key_file")) return false;
-  if (later.contains("ssl") && !absl::SimpleAtob(later["ssl"], &expected))
-    expected = absl::EqualsIgnoreCase(later["ssl"], "on");
+  if (later.contains("ssl")) expected = TurnsSslOn(later["ssl"]);
   std::string file = ReadOwnConf(dir)["ssl_cert_file"];
   if (file.empty()) file = "server.crt";
   return expected && !Exists(file[0] == '/' ? file : absl::StrCat(dir, "/", file));
@@ -72,8 +81,7 @@ bool BreaksChannelBinding(const std::string& pem) {
   const std::shared_ptr<X509> leaf(
       text == nullptr ? nullptr : PEM_read_bio_X509(text.get(), nullptr, nullptr, no_passphrase), &X509_free);
   ERR_clear_error();  // libpq reads this thread's queue
-  const int signature = leaf == nullptr ? NID_undef : X509_get_signature_nid(leaf.get());
-  return signature == NID_ED25519 || signature == NID_ED448;
+  return leaf != nullptr && LacksDigest(leaf.get());
 }
 
 bool MemberCertificate::NeedsLibrary() const { return tls_.offered() && !has_library_.has_value(); }
@@ -82,8 +90,35 @@ void MemberCertificate::SetLibrary(const std::string& name) {
   has_library_ = !absl::StripAsciiWhitespace(name).empty();
 }
 
+bool MemberCertificate::ExpectsTls(const Settings& settings) const {
+  const auto ssl = settings.parameters.find("ssl");
+  return ssl == settings.parameters.end() ? tls_.offered() : TurnsSslOn(ssl->second);
+}
+
+bool MemberCertificate::FallBack(Settings* settings) {
+  std::map<std::string, std::string>& all = settings->parameters;
+  const auto cert = all.find("ssl_cert_file"), key = all.find("ssl_key_file"), ssl = all.find("ssl");
+  if (cert == all.end() || key == all.end() || !cert->second.starts_with('/') ||
+      !key->second.starts_with('/') || all.contains("ssl_passphrase_command") ||
+      (ssl != all.end() && !TurnsSslOn(ssl->second)))
+    return false;
+  const std::string copy = FallbackPath(shim_socket_, cert->second, key->second);
+  const bool exists = Exists(copy);
+  const auto unusable = [exists](X509* certificate) {
+    if (LacksDigest(certificate)) return "is signed with Ed25519 or Ed448, so logins would fail";
+    return exists && X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0 ? "has expired" : "";
+  };
+  const absl::Status copied = CopyKeyPair(
+      {.cert = cert->second, .key = key->second, .withheld_key = tls_.withheld_key}, copy, unusable);
+  if (copied.ok() || !exists) return false;  // the agent may not see the files; TlsCheck asks the server
+  why_outdated_ = std::string(copied.message());
+  cert->second = key->second = copy;
+  return true;
+}
+
 bool MemberCertificate::AddTo(const std::string& dir, Settings* settings) {
   why_unused_ = why_outdated_ = "";
+  if (FallBack(settings)) return true;
   if (!tls_.offered()) return false;
   std::string own = OwnTlsParameter(settings->parameters);
   const bool deliberate = own == "ssl";

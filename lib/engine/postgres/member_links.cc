@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/engine/common/certificate_watch.h"
 #include "lib/engine/postgres/probe_columns.h"
 #include "lib/engine/postgres/sql/conninfo.h"
 #include "lib/engine/postgres/sql/risks.h"
@@ -27,15 +27,11 @@ constexpr char kLinkPing[] = "SELECT true";
 constexpr char kLinkTakeTurn[] = "SELECT pg_catalog.pg_try_advisory_lock(1835101555, 1818848875)";
 
 // Numeric, because libpq's own lookup has no deadline.
-std::vector<std::string> ListeningHosts(absl::string_view listen_addresses, MonoTime deadline) {
+std::vector<std::string> LocalAddresses(absl::string_view listen_addresses, MonoTime deadline) {
   std::vector<std::string> hosts;
-  for (const absl::string_view entry :
-       absl::StrSplit(listen_addresses, absl::ByAnyChar(", \""), absl::SkipEmpty())) {
-    if (entry == "*" || entry == "0.0.0.0") hosts.emplace_back("127.0.0.1");
-    if (entry == "*" || entry == "::") hosts.emplace_back("::1");
-    if (entry == "*" || entry == "0.0.0.0" || entry == "::") continue;
+  for (const std::string& entry : LocalHosts(listen_addresses)) {
     std::vector<net::Address> found;
-    if (!net::Resolve(std::string(entry), 1, deadline, &found).ok()) continue;  // as the server does
+    if (!net::Resolve(entry, 1, deadline, &found).ok()) continue;  // as the server does
     for (const net::Address& one : found) {
       const auto at =
           ParseHostPort(net::AddressText(reinterpret_cast<const sockaddr*>(&one.storage), one.length));
@@ -70,7 +66,7 @@ absl::StatusOr<ConnectOptions> MemberLinks::OwnLogin(MonoTime deadline) {
       const Rows rows,
       control_.Sql("SELECT current_setting('listen_addresses'), current_setting('port')", {}, deadline));
   const std::vector<std::string> hosts =
-      ListeningHosts(rows.text(0, 0), std::min(deadline, BootClock().Now() + kLinkLookupTimeout));
+      LocalAddresses(rows.text(0, 0), std::min(deadline, BootClock().Now() + kLinkLookupTimeout));
   if (hosts.empty())
     return absl::UnavailableError(
         absl::StrCat("no address is found for listen_addresses = '", rows.text(0, 0), "'"));
@@ -154,7 +150,7 @@ std::optional<bool> MemberLinks::AskPrimary(const char* sql, MonoTime deadline) 
 
 void MemberLinks::Rebind(bool required, MonoTime deadline) {
   RoleState role = conf_.role();
-  role.primary_conninfo = WithChannelBinding(role.primary_conninfo, required);
+  role.primary_conninfo = WithChannelBinding(role.primary_conninfo, required, leader_.AbsentCa());
   absl::Status changed = conf_.SetRole(role);
   if (changed.ok()) changed = conf_.Reload(deadline);
   reload_due_ = !changed.ok();

@@ -34,6 +34,8 @@ class MemberLinks {
  public:
   MemberLinks(const Instance& instance, ControlSession& control, ConfStore& conf, PrimaryClient& leader);
 
+  // Until new data have had a server, the settings decide, so that a new cluster's first clone requires TLS.
+  void Presume(bool tls) { offers_tls_ = tls; }
   // With each answer to the health query. `certificate`: the one that is served, if known.
   void Step(const Rows& self, const std::string& certificate, MonoTime deadline);
   void StepWhileStarting(MonoTime deadline);  // a standby may need its stream to accept connections

@@ -12,6 +12,8 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/conf_store.h"
+#include "lib/engine/postgres/libpq_environment.h"
+#include "lib/engine/postgres/member_certificate.h"
 #include "lib/engine/postgres/sql/conninfo.h"
 #include "lib/engine/postgres/sql/names.h"
 #include "lib/engine/postgres/sql/risks.h"
@@ -66,7 +68,7 @@ absl::StatusOr<ConnectOptions> ReplicationLogin(const Options& options, const el
       {"options",
        absl::StrCat(SessionOptions(kOldestMajor), " -c statement_timeout=10000 -c lock_timeout=1000")},
   };
-  if (ReachedByTls(options, server)) out.emplace_back("channel_binding", "require");
+  if (ReachedByTls(options, server)) RequireChannelBinding(&out);
   if (server.name != kTheSource) return out;
   out.emplace_back("sslmode", options.source.sslmode);
   if (!options.source.ca.empty()) out.emplace_back("sslrootcert", options.source.ca);
@@ -290,6 +292,15 @@ absl::Status PrimaryClient::EnsureSlot(Connection* session, const Target& target
   return made;
 }
 
+std::string PrimaryClient::AbsentCa() const {
+  // An older shim does not tell. But if the server has the member's certificate, it had no TLS to insist on.
+  const bool ignored = (shim_flags_ & shim::wire::kDefaultSslMode) != 0 ||
+                       ((shim_flags_ & shim::wire::kOwnSslMode) == 0 && Exists(MemberCopyPath(options_)));
+  // The shim allows only a path beside the data, and no escapes.
+  const bool allowed = options_.data_dir.find_first_of("'\\") == std::string::npos;
+  return ignored && allowed && IgnoresRootCertificate() ? options_.data_dir + ".mainstay.no-ca" : "";
+}
+
 absl::StatusOr<std::string> PrimaryClient::Conninfo(const election::Member& leader,
                                                     const std::string& application_name) const {
   MAINSTAY_ASSIGN_OR_RETURN(const HostPort at, ParseDatabaseAddress(leader.db_address));
@@ -303,7 +314,7 @@ absl::StatusOr<std::string> PrimaryClient::Conninfo(const election::Member& lead
       " connect_timeout=3 keepalives_idle=5 keepalives_interval=2 keepalives_count=3 "
       "tcp_user_timeout=5000 gssencmode=disable",
       tls);
-  return WithChannelBinding(conninfo, ReachedByTls(options_, AsRecorded(leader)));
+  return WithChannelBinding(conninfo, ReachedByTls(options_, AsRecorded(leader)), AbsentCa());
 }
 
 absl::StatusOr<RoleState> PrimaryClient::RoleFor(const Target& target, const std::string& nonce) const {

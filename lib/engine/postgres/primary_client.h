@@ -69,6 +69,9 @@ class PrimaryClient {
   void SetMembers(const std::vector<election::Member>& members);
   std::optional<uint16_t> RecordedTlsPort(const election::Name& member) const;  // nullopt: no such member
   void NoteLogin(const election::Member& leader, const absl::Status& outcome);  // for the status
+  void SetShimFlags(uint32_t flags) { shim_flags_ = flags; }
+  // The sslrootcert with which the server and its tools ignore a root.crt (libpq_environment.h); "": they must not.
+  std::string AbsentCa() const;
 
   absl::StatusOr<std::unique_ptr<Connection>> Connect(const election::Member& leader, MonoTime deadline);
   // Fails unless it is the target's database, open under the target's epoch.
@@ -96,6 +99,7 @@ class PrimaryClient {
   const Options& options_;
   const Canceller& canceller_;
   StatusBoard& board_;
+  uint32_t shim_flags_ = 0;
   mutable std::mutex members_mutex_;
   std::vector<election::Member> members_;
 };

@@ -249,8 +249,12 @@ DbReport PostgresEngine::Probe(MonoTime deadline) {
   const auto state = shim_status_.Ask(&shim_, deadline);
   if (!state.ok()) return report;
   fence_guard_.Notice(*state);
+  leader_.SetShimFlags(state->flags);
   upgrader_.Report(*state, &report);
   Identify(state->running(), &report);
+  if (!state->running() && (report.empty || report.unopened)) {
+    links_.Presume(conf_.certificate().ExpectsTls(guard_.Active()));
+  }
   if (!state->running()) {
     ProbeStopped(*state, &report);
   } else if (postmaster_.LockedOut()) {

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
+#include "lib/engine/common/key_pair.h"
 #include "lib/engine/postgres/member_certificate.h"
 
 namespace mainstay::engine::postgres {

@@ -89,6 +89,7 @@ election::DbReport RedisEngine::Probe(MonoTime deadline) {
     return report;
   }
   position_.NoteClosed();
+  tls_.SetReliedOn(links_.ReliesOnTls());
   const auto state = shim_status_.Ask(&shim_, deadline);
   if (!state.ok()) return report;
   fence_guard_.Notice(*state);

@@ -124,7 +124,7 @@ class RedisEngine : public Engine {
   ProbeSession session_{instance_, server_, users_, data_};
   TlsPort tls_port_{instance_, server_};
   TlsCheck tls_{instance_, server_, tls_port_};
-  MemberLinks links_{instance_, tls_};
+  MemberLinks links_{instance_, tls_, data_};
   PeerServers peers_{instance_, server_, links_};
   ReplicationLink link_{instance_, server_, position_, users_, session_, peers_, tls_, links_, data_};
   ServerSettings settings_{instance_, server_, dir_, peers_, link_, tls_port_, tls_};

@@ -88,7 +88,9 @@ absl::Status RedisEngine::PrepareFiles(bool with_users, bool for_replay) {
   const DiskContent saved = position_.InspectFiles();
   const SavedFile file = saved.choice.file;
   MAINSTAY_RETURN_IF_ERROR(position_.PrepareLoad(saved));
-  const Settings settings = guard_.Active();
+  Settings settings = guard_.Active();
+  if (!tls_port_.KeepFallback(settings.parameters).ok())  // TlsCheck reports it
+    settings.parameters = tls_port_.WithFallback(settings.parameters);
   const bool aof = file == SavedFile::kAof || (file == SavedFile::kNone && WantsAof(settings));
   const std::string aof_name = saved.aof.state == FileState::kMissing ? "" : saved.aof.name;
   const std::set<std::string> unknown = guard_.Unknown();

@@ -4,8 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
+#include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/problem/redis.h"
 
@@ -15,8 +17,24 @@ namespace {
 constexpr Duration kGreetTimeout = std::chrono::milliseconds(300);
 constexpr Duration kBlockedAfter = std::chrono::seconds(1);  // a new server opens its TLS port a moment later
 constexpr Duration kLongestTrialPause = std::chrono::seconds(30);
+// "tls". Archives need 16 digits, so one in 2^24 older clusters has drawn it, and never falls back either.
+constexpr char kTlsIdSuffix[] = "746c73";
 
 }  // namespace
+
+std::string NewClusterId(bool with_tls) { return with_tls ? RandomHex(5) + kTlsIdSuffix : RandomHex(8); }
+
+bool BeganWithTls(absl::string_view cluster_id) { return absl::EndsWith(cluster_id, kTlsIdSuffix); }
+
+bool MemberLinks::MayFallBack(const Target& target) const {
+  return !options_.tls.required &&
+         !BeganWithTls(target.cluster_id.empty() ? data_.cluster_id : target.cluster_id);
+}
+
+bool MemberLinks::ReliesOnTls() const {
+  return BeganWithTls(data_.cluster_id) && std::any_of(routes_.members.begin(), routes_.members.end(),
+                                                       [](const auto& m) { return m.second.pinned != 0; });
+}
 
 void MemberLinks::Load() {
   const absl::StatusOr<TlsRoutes> loaded = LoadTlsRoutes(options_.data_dir);
@@ -62,7 +80,7 @@ absl::Status MemberLinks::Try(const Target& target, uint16_t port, MonoTime dead
   const MonoTime began = BootClock().Now();
   if (began >= deadline) return absl::DeadlineExceededError("its TLS port has not been tried yet");
   const bool plain =
-      !options_.tls.required &&
+      MayFallBack(target) &&
       Greet(target.address, nullptr, &canceller_, std::min(deadline, began + 2 * kGreetTimeout)).ok();
   const MonoTime now = BootClock().Now();
   // A distant member gets the time for the handshake's round trips.
@@ -86,7 +104,7 @@ absl::StatusOr<Endpoint> MemberLinks::Route(const Target& target, MonoTime deadl
   if (port == 0 && options_.tls.required)
     return absl::UnavailableError(absl::StrCat(
         "tls.required is set, but ", own_.port() == 0 ? options_.member : target.name, " offers no TLS"));
-  if (port == 0 || !TrialOf(target.name, port).blocked.empty())
+  if (port == 0 || (MayFallBack(target) && !TrialOf(target.name, port).blocked.empty()))
     return Endpoint{.host = target.address.host, .port = target.address.port};
   if (port != Pinned(target.name)) MAINSTAY_RETURN_IF_ERROR(Try(target, port, deadline));
   return Endpoint{.host = target.address.host, .port = port, .tls = own_.context()};
@@ -95,7 +113,7 @@ absl::StatusOr<Endpoint> MemberLinks::Route(const Target& target, MonoTime deadl
 std::string MemberLinks::Diagnose(const Target& target, MonoTime deadline) {
   const uint16_t port = Offered(target);
   if (port == 0) return std::string(Route(target, deadline).status().message());
-  if (port != Pinned(target.name) && !options_.tls.required) return "";
+  if (port != Pinned(target.name) && MayFallBack(target)) return "";
   const auto soon = [&] { return std::min(deadline, BootClock().Now() + kGreetTimeout); };
   const absl::Status secured = Greet({target.address.host, port}, own_.context(), &canceller_, soon());
   if (secured.ok()) return "";
@@ -106,10 +124,11 @@ std::string MemberLinks::Diagnose(const Target& target, MonoTime deadline) {
 void MemberLinks::Run(bool settled, MonoTime deadline) {
   std::vector<std::string> warnings;
   if (!own_.blocker().empty() && (options_.tls.required || !board_.Alone()))
-    warnings.push_back(absl::StrCat(options_.tls.required
-                                        ? "tls.required is set, but this server cannot use TLS: "
+    warnings.push_back(
+        absl::StrCat(options_.tls.required ? "tls.required is set, but this server cannot use TLS: "
+                     : own_.port() != 0    ? "The other members cannot make new links to this server: "
                                         : "New links between this server and other members are plain text: ",
-                                    own_.blocker()));
+                     own_.blocker()));
   const std::vector<election::Member> members = board_.Members();
   for (const election::Member& m : members) {
     const std::optional<HostPort> address = ParseHostPort(m.db_address);
@@ -134,6 +153,11 @@ void MemberLinks::Run(bool settled, MonoTime deadline) {
   };
   std::erase_if(routes_.members, gone);
   std::erase_if(trials_, gone);
+  board_.Set(problem::kRedisSharedCa,
+             own_.port() == 0 || board_.Alone() || own_.foreign_ca().empty()
+                 ? ""
+                 : absl::StrCat("Redis checks no name, so any server with a certificate of the CA \"",
+                                own_.foreign_ca(), "\" can pose as a member"));
   board_.SetAll(problem::kRedisLinksPlain, std::move(warnings));
   Save();
 }

@@ -20,10 +20,13 @@ using std::chrono::seconds;
 
 absl::Status PeerServers::LogIn(const Target& target, const std::string& user, const std::string& password,
                                 Connection* session, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(Endpoint at, links_.Route(target, deadline));
-  at.user = user;
-  at.password = password;
-  return session->Connect(at, deadline);
+  if (!session->open()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const Endpoint at, links_.Route(target, deadline));
+    MAINSTAY_RETURN_IF_ERROR(session->Connect(at, deadline));
+  }
+  const absl::Status login = session->Call({"AUTH", user, password}, deadline).status();
+  if (!login.ok() && !absl::IsUnauthenticated(login)) session->Close();
+  return login;
 }
 
 // Waits until the target accepts the replication user of this epoch, which it gets when it is promoted. A
@@ -35,8 +38,8 @@ absl::Status PeerServers::AwaitPrimary(const Target& target, MonoTime deadline) 
   const MonoTime until = std::min(deadline, BootClock().Now() + seconds(2));
   Duration pause = milliseconds(5);
   absl::Status reason;
+  Connection session(&canceller_);  // kept, or each try would cost the new primary a TLS handshake
   for (;;) {
-    Connection session(&canceller_);
     const absl::Status status = LogIn(target, user, password, &session,
                                       std::min(until, BootClock().Now() + options_.connect_timeout));
     if (status.ok()) return status;
@@ -136,6 +139,7 @@ void PeerServers::DialReplicas(const ReplicationFacts& facts, MonoTime deadline)
                     {replica.ip, static_cast<uint16_t>(replica.port)}};
     const absl::Status status = LogIn(at, kPeerUser, *password, session.get(), until);
     if (!status.ok()) Log(LogLevel::kInfo, "redis", "could not read a replica's offset", {{"error", status}});
+    if (!status.ok()) session->Close();
     replicas_[absl::StrCat(replica.ip, ":", replica.port)] = std::move(session);
   }
 }

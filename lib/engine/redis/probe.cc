@@ -96,8 +96,9 @@ void Prober::KeepMarks(const Info& info, MonoTime deadline) {
   if (reply.ok()) changes_at_mark_ = changes + kOwnChanges;
 }
 
-// This primary refuses writes because it cannot save. If a replica can, asks for a switchover to it.
-void Prober::FindSuccessor(const election::DbReport& report, MonoTime deadline) {
+// Asks for a switchover to a replica that streams and is `better`.
+void Prober::FindSuccessor(const election::DbReport& report, const char* why,
+                           const std::function<bool(const election::Member&)>& better) {
   if (!options_.switch_over) return;
   std::vector<election::Member> members = board_.Members();
   std::stable_sort(members.begin(), members.end(),
@@ -105,14 +106,29 @@ void Prober::FindSuccessor(const election::DbReport& report, MonoTime deadline) 
   for (const election::Member& member : members) {
     const bool streams = std::any_of(report.standbys.begin(), report.standbys.end(),
                                      [&](const auto& s) { return s.name == member.name && s.streaming; });
-    const std::optional<HostPort> address = ParseHostPort(member.db_address);
-    if (!streams || member.no_failover || !address.has_value()) continue;
-    const absl::StatusOr<Info> theirs =
-        peers_.AskMember({member.name, *address}, std::min(deadline, BootClock().Now() + milliseconds(200)));
-    if (!theirs.ok() || !save_failure_.WouldAccept(*theirs, BootClock().Now())) continue;
-    return options_.switch_over(member.name, "the primary cannot save and refuses writes (MISCONF)");
+    if (streams && !member.no_failover && better(member)) return options_.switch_over(member.name, why);
   }
-  Log(LogLevel::kWarn, "redis", "the primary cannot save, and no replica is known to do better: it stays");
+  Log(LogLevel::kWarn, "redis", "no replica is known to do better than the primary: it stays",
+      {{"problem", why}});
+}
+
+bool Prober::CanSave(const election::Member& member, MonoTime deadline) {
+  const std::optional<HostPort> address = ParseHostPort(member.db_address);
+  if (!address.has_value()) return false;
+  const absl::StatusOr<Info> theirs =
+      peers_.AskMember({member.name, *address}, std::min(deadline, BootClock().Now() + milliseconds(200)));
+  return theirs.ok() && save_failure_.WouldAccept(*theirs, BootClock().Now());
+}
+
+// The replicas' links outlast the port, so a switchover loses nothing.
+void Prober::WatchPort(const DbReport& report) {
+  const bool closed = report.writable && tls_.HasNoPort() && !tls_.blocker().empty();
+  board_.Set(problem::kRedisNoPort,
+             closed ? "No client can connect, because tls.required is set: " + tls_.blocker() : "");
+  if (!closed || BootClock().Now() < next_port_search_) return;
+  next_port_search_ = BootClock().Now() + seconds(5);
+  FindSuccessor(report, "the primary requires TLS and has no TLS port",
+                [](const auto& m) { return m.db_tls_port != 0; });
 }
 
 // Sets the server's role in `report`, and returns the details of a server that has loaded its data.
@@ -137,7 +153,8 @@ Details Prober::ReadRole(const Info& info, const std::vector<Reply>& replies, Mo
   if (symptoms_.out_of_connections()) report->verdict = election::Verdict::kSaturated;
   report->full = CannotSave(info.persistence.value_or(PersistenceFacts{}));
   if (save_failure_.Observe(report->writable && written.ErrorCode() == "MISCONF", BootClock().Now()))
-    FindSuccessor(*report, deadline);
+    FindSuccessor(*report, "the primary cannot save and refuses writes (MISCONF)",
+                  [&](const auto& m) { return CanSave(m, deadline); });
   return details;
 }
 
@@ -190,6 +207,7 @@ void Prober::ProbeRunning(const shim::State& state, MonoTime deadline, DbReport*
   // Also for a server that refuses writes: the remedy may be in the settings.
   upkeep_.ReviewIfDue(deadline);
   tls_.Run(symptoms_.out_of_connections(), deadline);
+  WatchPort(*report);
   upkeep_.Run(*info, state, deadline);
   answered_ = !(*replies)[2].is_error() && !symptoms_.out_of_connections();
   WatchClientErrors(*info, answered_before && answered_, deadline);

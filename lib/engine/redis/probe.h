@@ -13,6 +13,7 @@
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_PROBE_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_PROBE_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -75,7 +76,10 @@ class Prober {
   void ReadStandbys(const Info& info, election::DbReport* report, Details* details);
   void ReadReplica(const Info& info, const Reply& user, election::DbReport* report);
   void KeepMarks(const Info& info, MonoTime deadline);
-  void FindSuccessor(const election::DbReport& report, MonoTime deadline);
+  void FindSuccessor(const election::DbReport& report, const char* why,
+                     const std::function<bool(const election::Member&)>& better);
+  bool CanSave(const election::Member& member, MonoTime deadline);
+  void WatchPort(const election::DbReport& report);
   void WatchClientErrors(const Info& info, bool probes_succeed, MonoTime deadline);
   absl::Status ConnectAsNewClient(MonoTime deadline);
   void KeepLinks(const Info& info, Details* details, MonoTime deadline);
@@ -104,7 +108,7 @@ class Prober {
   Symptoms symptoms_;
   ClientErrors client_errors_;
   Connection new_client_{nullptr};
-  MonoTime next_new_client_;
+  MonoTime next_new_client_, next_port_search_;
   bool answered_ = false;  // the last probe found that clients can connect and write
   SaveFailure save_failure_;
   int64_t changes_at_mark_ = -1;  // rdb_changes_since_last_save after the last mark written here

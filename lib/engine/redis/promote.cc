@@ -49,7 +49,7 @@ absl::StatusOr<std::string> RedisEngine::Bootstrap(MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(ClearForBootstrap(deadline));
   DataState data;
-  data.cluster_id = RandomHex(8);
+  data.cluster_id = NewClusterId(tls_.port() != 0);
   data.nonce = RandomHex(8);
   data.unopened = true;
   MAINSTAY_RETURN_IF_ERROR(options_.restore ? BootstrapByRestore(data, deadline) : dir_.Save(data));
@@ -162,6 +162,13 @@ absl::StatusOr<LogEnd> RedisEngine::Promote(const election::EngineRequest& op, M
   if (run.empty() || (run != data_.run_id && run != position_.frozen_run()))
     return absl::FailedPreconditionError(
         "the server has restarted since its data were compared: not promoting it");
+  if (tls_.HasNoPort()) MAINSTAY_RETURN_IF_ERROR(tls_.EnsureChecked(deadline));
+  const auto reachable = [this](const auto& m) {
+    return m.name != options_.member && m.db_tls_port != 0 && !m.no_failover;
+  };
+  if (tls_.HasNoPort() && std::any_of(op.peers.begin(), op.peers.end(), reachable))
+    return absl::FailedPreconditionError("tls.required is set, and no client could connect: " +
+                                         tls_.blocker());
   DataState next = data_;
   next.unopened = next.prior = false;
   next.run_id = run;

@@ -107,6 +107,7 @@ void ReplicationLink::KeepTransport(const Info& info, MonoTime deadline) {
 // The next agent may be of a version that would never reset `tls-replication`, and so never get a link. The
 // present link stays as it is. A reconnect would be plain text, so the server loses the password first.
 absl::Status ReplicationLink::Leave(MonoTime deadline) {
+  if (BeganWithTls(data_.cluster_id)) return absl::OkStatus();  // there is no such version to go back to
   // A pod's server is replaced with its agent, and those versions do not know tls.required.
   if (tls_.listening() == 0 || options_.behind_services || options_.tls.required) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const Reply reply, server_.Ask({"CONFIG", "GET", "tls-replication"}, deadline));

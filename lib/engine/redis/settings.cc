@@ -168,7 +168,8 @@ absl::Status ServerSettings::Apply(MonoTime deadline) {
   }
   MAINSTAY_RETURN_IF_ERROR(tls_port_.Review(deadline));
   tls_.Invalidate();
-  const bool loadable = tls_.FilesProblem(guard_.Active().parameters).empty();  // TlsCheck reports it
+  // TlsCheck reports bad files.
+  const bool loadable = tls_.FilesProblem(guard_.Active().parameters).empty() && !tls_port_.serves_fallback();
   const auto holds = [this](const std::string& name, const std::string& value) {
     const auto now = in_force_->find(name);
     return now != in_force_->end() && now->second == value;

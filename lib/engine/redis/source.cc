@@ -3,7 +3,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
-#include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/engine/redis/engine.h"
 #include "lib/engine/redis/source_check.h"
@@ -36,7 +35,8 @@ absl::StatusOr<std::string> RedisEngine::CloneSource(const election::EngineReque
   MAINSTAY_ASSIGN_OR_RETURN(const SourceAnswer source, source_.Find(deadline));
   if (!data_.cleared && HoldData(dir_.ReadAof(), ReadRdbFile(options_.data_dir)))
     MAINSTAY_RETURN_IF_ERROR(dir_.PutPriorAside());
-  MAINSTAY_RETURN_IF_ERROR(dir_.Save({.cluster_id = RandomHex(8), .cleared = true, .reinit = true}));
+  MAINSTAY_RETURN_IF_ERROR(
+      dir_.Save({.cluster_id = NewClusterId(tls_.port() != 0), .cleared = true, .reinit = true}));
   dir_.RemoveData();  // of an attempt before
   MAINSTAY_RETURN_IF_ERROR(Start(deadline));
   MAINSTAY_ASSIGN_OR_RETURN(const Info blank, server_.Ready(deadline));

@@ -1,25 +1,37 @@
 #include "lib/engine/redis/tls_check.h"
 
-#include <openssl/err.h>
-#include <openssl/pem.h>
+#include <openssl/ssl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/engine/common/key_pair.h"
 #include "lib/engine/redis/conf/drift.h"
 
 namespace mainstay::engine::redis {
 namespace {
 
-std::string ServerPath(const std::string& file, const std::string& data_dir) {
-  return file.empty() || absl::StartsWith(file, "/") ? file : absl::StrCat(data_dir, "/", file);
+// Nothing shows what else a CA signs. Those of the charts and of `mainstay certs` are known by their names.
+std::string ForeignCa(SSL_CTX* context) {
+  STACK_OF(X509)* const all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+  std::string found;
+  for (int i = 0; i < sk_X509_num(all); ++i) {
+    char name[128] = "unnamed";
+    X509_NAME_get_text_by_NID(X509_get_subject_name(sk_X509_value(all, i)), NID_commonName, name,
+                              sizeof name);
+    if (!absl::EndsWith(name, " authority") && !absl::StartsWith(name, "Mainstay authority"))
+      found = absl::CHexEscape(name);
+  }
+  sk_X509_pop_free(all, &X509_free);
+  return found;
 }
 
 uint16_t TlsPortIn(NamedValues& values) {
@@ -80,8 +92,7 @@ absl::Status TlsCheck::Check(bool poll, bool greet, MonoTime deadline) {
   listening_ = TlsPortIn(values);
   if (poll || listening_ == 0) unreadable_.clear();
   if (!copied.ok() && !absl::IsUnimplemented(opened))
-    unreadable_ =
-        absl::StrCat("The server does not get the member's present certificate: ", copied.message());
+    unreadable_ = absl::StrCat("The server does not get the present TLS files: ", copied.message());
   if (listening_ == 0) {
     watch_ = {};
     Withdraw(opened.ok() && options_.tls.required ? absl::FailedPreconditionError("it has no TLS port")
@@ -96,17 +107,10 @@ absl::Status TlsCheck::Check(bool poll, bool greet, MonoTime deadline) {
 std::string TlsCheck::FilesProblem(NamedValues values) const {
   const std::string cert = ServerPath(values["tls-cert-file"], options_.data_dir);
   const std::string key = ServerPath(values["tls-key-file"], options_.data_dir);
+  if (const absl::Status kept = own_.KeepFallback(values); !kept.ok()) return std::string(kept.message());
   if (access(key.c_str(), R_OK) != 0) return "";
   // Redis accepts a key of another algorithm than the certificate's, and then fails every handshake.
-  std::string mismatch = KeyPairProblem(cert, key, !values["tls-key-file-pass"].empty());
-  if (!mismatch.empty() || port_ == 0 || values["tls-auth-clients"] == "no" || files_.cert != cert)
-    return mismatch;
-  const std::shared_ptr<BIO> file(BIO_new_file(cert.c_str(), "r"), &BIO_free);
-  const std::shared_ptr<X509> leaf(
-      file == nullptr ? nullptr : PEM_read_bio_X509_AUX(file.get(), nullptr, nullptr, nullptr), &X509_free);
-  const std::string usage = leaf == nullptr ? "cannot be read" : UsageProblem(leaf.get());
-  ERR_clear_error();
-  return usage.empty() ? "" : absl::StrCat(cert, " ", usage);
+  return KeyPairProblem(cert, key, !values["tls-key-file-pass"].empty());
 }
 
 void TlsCheck::Poll(NamedValues& values, MonoTime deadline) {
@@ -138,19 +142,21 @@ absl::Status TlsCheck::GreetOwn(const std::shared_ptr<SSL_CTX>& context, MonoTim
   return status;
 }
 
-void TlsCheck::Decide(NamedValues& values, bool greet, MonoTime deadline) {
+void TlsCheck::Decide(NamedValues values, bool greet, MonoTime deadline) {
   if (!options_.tls.required) {
     if (guard_.Active().plain_links) return Withdraw(absl::UnimplementedError("tls-replication is no"));
     // Behind a port mapping, that number may lead to another server.
     if (ParseHostPort(options_.db_address).value_or(HostPort{}).port != options_.port)
       return Withdraw(absl::UnimplementedError("advertise.database has another port than redis.port"));
   }
+  values = own_.WithFallback(std::move(values));  // the recorder and the next agent read these files too
   const absl::StatusOr<ClientFiles> found = ClientFilesOf(values, options_.data_dir);
   const auto fresh = found.ok() ? MakeMemberContext(*found) : found.status();
   absl::Status status = fresh.ok() && greet ? GreetOwn(*fresh, deadline) : fresh.status();
   if (status.ok()) {
     files_ = *found;
     context_ = *fresh;
+    foreign_ca_ = own_.Wanted().empty() ? ForeignCa(context_.get()) : "";
   } else if (fresh.ok() && !IsTlsRejected(status)) {
     return;
   } else {
@@ -168,8 +174,9 @@ void TlsCheck::Decide(NamedValues& values, bool greet, MonoTime deadline) {
 
 // Unimplemented stands for a setup that never had TLS between members, which is no fault.
 void TlsCheck::Withdraw(const absl::Status& why) {
-  // With tls.required there is no plain text to go back to, and its links to others may still work.
-  if (!options_.tls.required || listening_ == 0) port_ = 0;
+  // There is no plain text to go back to then, and its links to others may still work.
+  const bool stays = options_.tls.required || (relied_on_ && IsTlsRejected(why));
+  if (!stays || listening_ == 0) port_ = 0;
   blocker_ = absl::IsUnimplemented(why) && !options_.tls.required ? "" : std::string(why.message());
   if (std::exchange(withdrawn_, why) != why && !why.ok())
     Log(LogLevel::kWarn, "tls", "this member cannot use TLS with the others", {{"reason", why.message()}});

@@ -2,8 +2,8 @@
 // uses TLS with the others.
 //
 // It does if the server passes the handshake that a replica would make. Only a rejection, such as of an expired
-// certificate, ends that: a silent or full server must not turn the links into plain text. Until a server has run,
-// the files decide, so that a new cluster's first resync is encrypted.
+// certificate, ends that, and only unless the cluster relies on TLS: a silent or full server must not turn the links
+// into plain text. Until a server has run, the files decide, so that a new cluster's first resync is encrypted.
 //
 // Thread rules: the engine's worker.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_TLS_CHECK_H_
@@ -37,11 +37,14 @@ class TlsCheck {
   void Run(bool out_of_connections, MonoTime deadline);  // with each probe
   void Invalidate() { checked_ = false; }                // the process or its parameters are new
   absl::Status EnsureChecked(MonoTime deadline);
+  void SetReliedOn(bool relied_on) { relied_on_ = relied_on; }
   // Why the server must not load the files that these parameters name; "": it may.
   std::string FilesProblem(NamedValues values) const;
 
   uint16_t port() const { return port_; }  // for the other members; 0: this member's links are plain
   uint16_t listening() const { return listening_; }  // the server's tls-port, as last read
+  bool HasNoPort() const { return options_.tls.required && listening_ == 0; }
+  const std::string& foreign_ca() const { return foreign_ca_; }  // a user's CA that the members trust, or ""
   const ClientFiles& files() const { return files_; }
   const std::shared_ptr<SSL_CTX>& context() const { return context_; }  // set if port() is
   const std::string& blocker() const { return blocker_; }  // why port() is 0, if that deserves a warning
@@ -51,7 +54,7 @@ class TlsCheck {
  private:
   absl::Status Check(bool poll, bool greet, MonoTime deadline);
   void Poll(NamedValues& values, MonoTime deadline);
-  void Decide(NamedValues& values, bool greet, MonoTime deadline);
+  void Decide(NamedValues values, bool greet, MonoTime deadline);
   void Withdraw(const absl::Status& why);
   absl::Status GreetOwn(const std::shared_ptr<SSL_CTX>& context, MonoTime deadline) const;
 
@@ -62,12 +65,12 @@ class TlsCheck {
   TlsPort& own_;
 
   CertificateWatch watch_;
-  std::string unreadable_, blocker_;
+  std::string unreadable_, blocker_, foreign_ca_;
   absl::Status withdrawn_;
   ClientFiles files_;
   std::shared_ptr<SSL_CTX> context_;
   uint16_t port_ = 0, listening_ = 0;
-  bool checked_ = false;
+  bool checked_ = false, relied_on_ = false;
   MonoTime next_;
 };
 

@@ -31,13 +31,30 @@ bool LacksPasswords(const std::string& users_file) {
   });
 }
 
-}  // namespace
-
-std::string UsageProblem(x509_st* certificate) {
+std::string UsageProblem(X509* certificate, bool as_client) {
   if (X509_check_purpose(certificate, X509_PURPOSE_SSL_SERVER, 0) != 1) return "lacks the usage serverAuth";
-  if (X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) != 1) return "lacks the usage clientAuth";
+  if (as_client && X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) != 1)
+    return "lacks the usage clientAuth";
   if (X509_cmp_current_time(X509_get0_notBefore(certificate)) > 0) return "is not valid yet";
   return X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0 ? "has expired" : "";
+}
+
+absl::Status CopyCa(const std::string& file, const std::string& copy) {
+  constexpr size_t kMaxCa = 1 << 20;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string ca, ReadMountedFile(file, kMaxCa));
+  if (!ca.empty() && ca == ReadFile(copy, kMaxCa).value_or("")) return absl::OkStatus();
+  if (ca.find("-----END CERTIFICATE-----", ca.rfind("-----BEGIN CERT")) == std::string::npos ||
+      !net::MakeClientContext(ca, "", "").ok())
+    return absl::FailedPreconditionError(file + " is incomplete");
+  return AtomicWriteFile(copy, ca, {.mode = 0600});
+}
+
+bool HasCopy(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
+}  // namespace
+
+std::string ServerPath(const std::string& file, const std::string& data_dir) {
+  return file.empty() || absl::StartsWith(file, "/") ? file : absl::StrCat(data_dir, "/", file);
 }
 
 bool ProgramHasTls(const std::string& path, int64_t started) {
@@ -71,15 +88,49 @@ NamedValues TlsPort::Wanted() const {
 }
 
 absl::Status TlsPort::CopyFiles() {
-  constexpr size_t kMaxCa = 1 << 20;
-  if (Wanted().empty()) return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(CopyKeyPair(options_.tls, PairPath(), &UsageProblem));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string ca, ReadMountedFile(options_.tls.ca, kMaxCa));
-  if (!ca.empty() && ca == ReadFile(CaPath(), kMaxCa).value_or("")) return absl::OkStatus();
-  if (ca.find("-----END CERTIFICATE-----", ca.rfind("-----BEGIN CERT")) == std::string::npos ||
-      !net::MakeClientContext(ca, "", "").ok())
-    return absl::FailedPreconditionError(options_.tls.ca + " is incomplete");
-  return AtomicWriteFile(CaPath(), ca, {.mode = 0600});
+  if (Wanted().empty()) return KeepFallback(guard_.Active().parameters);
+  MAINSTAY_RETURN_IF_ERROR(
+      CopyKeyPair(options_.tls, PairPath(), [](X509* leaf) { return UsageProblem(leaf, true); }));
+  return CopyCa(options_.tls.ca, CaPath());
+}
+
+// Those of the user, without a key that has a passphrase.
+MemberTls TlsPort::FilesOf(NamedValues values) const {
+  const auto path = [&](const char* name) {
+    const std::string& file = values[name];
+    const bool copy = file == PairPath() || file == CaPath() || file.starts_with(options_.shim_socket + ".");
+    return copy || values["tls-port"] == "0" ? "" : ServerPath(file, options_.data_dir);
+  };
+  return {.ca = path("tls-ca-cert-file"),
+          .cert = path("tls-cert-file"),
+          .key = values["tls-key-file-pass"].empty() ? path("tls-key-file") : "",
+          .withheld_key = options_.tls.withheld_key};
+}
+
+absl::Status TlsPort::KeepFallback(NamedValues values) const {
+  const MemberTls files = FilesOf(values);
+  if (!files.key.empty()) {
+    const bool as_client = values["tls-auth-clients"] != "no" && values["tls-client-cert-file"].empty() &&
+                           !guard_.Active().plain_links;
+    const std::string copy = FallbackPath(options_.shim_socket, files.cert, files.key);
+    const absl::Status copied =
+        CopyKeyPair(files, copy, [&](X509* leaf) { return UsageProblem(leaf, as_client); });
+    if (HasCopy(copy)) MAINSTAY_RETURN_IF_ERROR(copied);
+  }
+  if (files.ca.empty()) return absl::OkStatus();
+  const std::string copy = FallbackPath(options_.shim_socket, files.ca);
+  const absl::Status copied = CopyCa(files.ca, copy);
+  return HasCopy(copy) ? copied : absl::OkStatus();
+}
+
+NamedValues TlsPort::WithFallback(NamedValues values) const {
+  const MemberTls files = FilesOf(values);
+  if (const std::string copy = FallbackPath(options_.shim_socket, files.cert, files.key);
+      !files.key.empty() && HasCopy(copy))
+    values["tls-cert-file"] = values["tls-key-file"] = copy;
+  if (const std::string copy = FallbackPath(options_.shim_socket, files.ca); HasCopy(copy))
+    values["tls-ca-cert-file"] = copy;
+  return values;
 }
 
 absl::StatusOr<std::string> TlsPort::Get(const std::string& name, MonoTime deadline) {
@@ -133,8 +184,10 @@ absl::Status TlsPort::Review(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string plain, Get("port", deadline));
   if ((plain == "0") != options_.tls.required)
     MAINSTAY_RETURN_IF_ERROR(Set("port", absl::StrCat(PlainPort(options_)), deadline));
-  if (!Wanted().empty() || access(PairPath().c_str(), F_OK) != 0) return absl::OkStatus();
+  if (!Wanted().empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string served, Get("tls-cert-file", deadline));
+  serves_fallback_ = served.starts_with(options_.shim_socket + ".");
+  if (!HasCopy(PairPath())) return absl::OkStatus();
   // While TLS is on, the server takes no certificate without its key, and parameters are set one by one.
   if (served == PairPath()) {
     if (!guard_.Active().parameters.contains("tls-auth-clients"))

@@ -14,12 +14,10 @@
 #include "lib/engine/redis/conf/drift.h"
 #include "lib/engine/redis/server.h"
 
-struct x509_st;
-
 namespace mainstay::engine::redis {
 
-// Why members could not use this certificate among themselves, to follow the file's name; "": they can.
-std::string UsageProblem(x509_st* certificate);
+std::string ServerPath(const std::string& file,
+                       const std::string& data_dir);  // of a file that a parameter names
 // Whether this redis-server was built with TLS. False if the file has changed since that Unix time.
 bool ProgramHasTls(const std::string& path, int64_t started);
 
@@ -30,6 +28,12 @@ class TlsPort {
 
   NamedValues Wanted() const;  // parameters for the member's certificate; empty: the server does not get it
   absl::Status CopyFiles();    // an error leaves the former copies
+  // Updates the last good copies of the files that these parameters name (FallbackPath). Fails only if a file is
+  // bad and has such a copy: the agent need not see the files at all.
+  absl::Status KeepFallback(NamedValues values) const;
+  NamedValues WithFallback(NamedValues values) const;  // names those copies instead
+  // As of the last Review. It then does until it restarts, since it cannot change two files at once.
+  bool serves_fallback() const { return serves_fallback_; }
   absl::Status Open(NamedValues* values, MonoTime deadline);  // `values`: the server's, which it updates
   // Before the configuration is applied: makes way for the user's own certificate, and sets the plain port.
   absl::Status Review(MonoTime deadline);
@@ -39,6 +43,7 @@ class TlsPort {
  private:
   std::string PairPath() const { return options_.data_dir + ".mainstay.tls.pem"; }
   std::string CaPath() const { return options_.data_dir + ".mainstay.ca.pem"; }
+  MemberTls FilesOf(NamedValues values) const;
   absl::Status CheckProgram(MonoTime deadline);
   absl::StatusOr<std::string> Get(const std::string& name, MonoTime deadline);
   absl::Status Set(const std::string& name, const std::string& value, MonoTime deadline);
@@ -49,6 +54,7 @@ class TlsPort {
   Server& server_;
 
   std::optional<bool> has_tls_;
+  bool serves_fallback_ = false;
   NamedValues changes_;
 };
 

@@ -24,6 +24,7 @@ class MemberCertificates : public ::testing::Test {
   void SetUp() override {
     ASSERT_NE(mkdtemp(dir_.data()), nullptr);
     options_.data_dir = dir_ + "/data";
+    options_.shim_socket = dir_ + "/shim.sock";
     options_.tls = {dir_ + "/ca", dir_ + "/cert", dir_ + "/key"};
     ASSERT_TRUE(MakeDirs(options_.data_dir, 0700).ok());
     Install(first_);
@@ -53,6 +54,22 @@ class MemberCertificates : public ::testing::Test {
   const certs::KeyPair first_ = Issue();
   Options options_;
 };
+
+TEST_F(MemberCertificates, TheUsersFilesFallBackButNeverToTheAgentsKey) {
+  options_.tls = {.withheld_key = dir_ + "/agent"};
+  const certs::KeyPair agent = Issue();
+  Put("agent", agent.key);
+  Settings own;
+  own.parameters = {{"ssl", "on"}, {"ssl_cert_file", dir_ + "/cert"}, {"ssl_key_file", dir_ + "/key"}};
+  EXPECT_EQ(Served(own), "");
+  Put("key", Issue().key);
+  EXPECT_THAT(Served(own), HasSubstr(first_.key));
+  Install(agent);
+  EXPECT_THAT(Served(own), HasSubstr(first_.key));
+  EXPECT_THAT(why_, HasSubstr("the agent's key"));
+  own.parameters["ssl_cert_file"] = dir_ + "/unseen";
+  EXPECT_EQ(Served(own), "") << "the copy is of other files";
+}
 
 TEST_F(MemberCertificates, ABadRenewalLeavesTheFormerPair) {
   const std::string before = Served();
@@ -139,6 +156,7 @@ TEST(MemberLogins, AStreamChangesInNothingElse) {
   EXPECT_EQ(AddressIn(bound), "a:1");
   EXPECT_EQ(WithChannelBinding(bound, true), bound);
   EXPECT_EQ(WithChannelBinding(bound, false), plain);
+  EXPECT_EQ(WithChannelBinding(WithChannelBinding(plain, true, "/a b"), false), plain);
 }
 
 }  // namespace

@@ -8,6 +8,8 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "lib/engine/redis/info/names.h"
+#include "lib/engine/redis/member_links.h"
 #include "lib/engine/redis/tls_check.h"
 #include "lib/net/listener.h"
 
@@ -106,6 +108,14 @@ TEST_F(RedisLinks, AnUnknownRouteIsNotPlainText) {
   EXPECT_FALSE(routes.PortFor({"c", 1}).ok());
   routes.required = true;
   EXPECT_FALSE(routes.PortFor({"b", 1}).ok());
+}
+
+TEST_F(RedisLinks, OnlyANewClusterBeganWithTls) {
+  const std::string id = NewClusterId(true);
+  EXPECT_TRUE(BeganWithTls(id));
+  EXPECT_TRUE(ParseReplicationUser(FormatReplicationUser({id, 1})).has_value());
+  EXPECT_EQ(id.size(), NewClusterId(false).size()) << "archives know a Redis by that";
+  EXPECT_FALSE(BeganWithTls("0123456789abcdef"));
 }
 
 TEST_F(RedisLinks, TheKeyIsNeededOnlyForClientCertificates) {

@@ -6,6 +6,7 @@
 #include "lib/backup/postgres/layout.h"
 #include "lib/backup/postgres/unarchived_wal.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/libpq_environment.h"
 #include "lib/engine/postgres/sql/session_options.h"
 #include "lib/engine/postgres/sql/traits.h"
 #include "lib/engine/postgres/wal/lsn.h"
@@ -64,7 +65,7 @@ ConnectOptions ConnectTo(const ServerLogin& login, bool replication) {
                         {"application_name", "mainstay backup"},
                         {"gssencmode", "disable"},
                         {"client_encoding", "UTF8"}};
-  if (login.tls) out.emplace_back("channel_binding", "require");
+  if (login.tls) engine::postgres::RequireChannelBinding(&out);
   if (replication) {
     out.emplace_back("replication", "true");
     return out;

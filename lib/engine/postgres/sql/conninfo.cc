@@ -51,9 +51,12 @@ std::string ConninfoValue(absl::string_view conninfo, absl::string_view key) {
   return "";
 }
 
-std::string WithChannelBinding(absl::string_view conninfo, bool required) {
+std::string WithChannelBinding(absl::string_view conninfo, bool required, absl::string_view ca) {
   constexpr absl::string_view kBinding = "channel_binding=require ";
-  return absl::StrCat(required ? kBinding : "", absl::StripPrefix(conninfo, kBinding));
+  if (absl::ConsumePrefix(&conninfo, kBinding) && absl::ConsumePrefix(&conninfo, "sslrootcert='"))
+    conninfo = absl::StripLeadingAsciiWhitespace(conninfo.substr(conninfo.find('\'') + 1));
+  if (!required) return std::string(conninfo);
+  return absl::StrCat(kBinding, ca.empty() ? "" : absl::StrCat("sslrootcert='", ca, "' "), conninfo);
 }
 
 bool RequiresChannelBinding(absl::string_view conninfo) {
