@@ -11,8 +11,10 @@ import pathlib
 import select
 import socket
 import ssl
+import subprocess
 import tempfile
 import threading
+import time
 
 import pki
 
@@ -78,6 +80,27 @@ def self_signed(dns, kind="ecdsa"):
         pki.run("req", "-x509", "-newkey", *KEYS[kind], "-nodes", "-subj", f"/CN={kind}", "-addext", f"subjectAltName=DNS:{dns}", "-days", "90",
                 "-keyout", key, "-out", cert)
         return {"ca.crt": cert.read_text(), "tls.crt": cert.read_text(), "tls.key": key.read_text()}
+
+
+def authority(folder, name):
+    """It lasts so long that `status` does not warn."""
+    out = pki.Authority(os.path.join(folder, name), name)
+    pki.run("req", "-x509", "-new", "-key", out.key, "-subj", f"/CN={name}", "-days", "365", "-out", out.cert)
+    return out
+
+
+def issue(ca, names, usage="serverAuth,clientAuth", seconds=90 * 86400, kind="ecdsa"):
+    """The files of a pki.Secret."""
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        (folder / "index").touch()
+        (folder / "conf").write_text(f"[ca]\ndefault_ca=c\n[c]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\ndefault_md=sha256\npolicy=p\nx509_extensions=x\n"
+                                     f"[p]\ncommonName=supplied\n[x]\nsubjectAltName={names}\nextendedKeyUsage={usage}\n")
+        end = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + seconds))
+        for words in (["req", "-newkey", *KEYS[kind], *"-nodes -subj /CN=member -keyout tls.key -out csr".split()],
+                      [*"ca -batch -notext -config conf -in csr -out tls.crt -enddate".split(), end, "-cert", ca.cert, "-keyfile", ca.key]):
+            subprocess.run(["/usr/bin/openssl", *words], cwd=folder, check=True, capture_output=True, timeout=30)
+        return {"ca.crt": pathlib.Path(ca.cert).read_text(), **{n: (folder / n).read_text() for n in ("tls.crt", "tls.key")}}
 
 
 def ending_tls(files):
