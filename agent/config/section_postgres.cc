@@ -11,6 +11,7 @@
 #include "agent/config/schema.h"
 #include "agent/config/section.h"
 #include "lib/base/file.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/conf/conf.h"
 #include "mainstay/v1/config.pb.h"
 
@@ -156,6 +157,10 @@ class PostgresqlChecker {
         add_(absl::StrCat(path, ".connection_limit"), absl::StrCat(user.connection_limit()), "is not a limit",
              "give -1 for none, or a number");
       }
+      if (!user.valid_until().empty() && !ParseUtc(user.valid_until())) {
+        add_(absl::StrCat(path, ".valid_until"), user.valid_until(), "is not a time with a time zone",
+             "write it like 2030-01-31T00:00:00Z");
+      }
       for (int j = 0; j < user.member_of_size(); ++j)
         MemberOf(absl::StrCat(path, ".member_of[", j, "]"), user.name(), user.member_of(j));
     }
@@ -251,6 +256,7 @@ UserConfig ToUser(const v1::PostgresqlUser& u) {
   out.inherit = !u.has_inherit() || u.inherit();
   out.connection_limit = u.has_connection_limit() ? u.connection_limit() : -1;
   out.member_of = {u.member_of().begin(), u.member_of().end()};
+  if (const auto until = ParseUtc(u.valid_until())) out.valid_until = FormatUtcSeconds(*until);
   return out;
 }
 

@@ -164,6 +164,30 @@ class Accounts(unittest.TestCase):
         self.assertEqual(p.status()["epoch"], epoch)
 
 
+class FirstClient(unittest.TestCase):
+    def test_it_finds_all_that_is_configured(self):
+        c = Cluster(n=1, profile="fast")
+        self.addCleanup(c.close)
+        (m,) = c.members
+        password = os.path.join(c.secrets, "app")
+        write(password, "app", c)
+        c.overrides.update({
+            "postgresql/users": [{"name": "app", "password_file": password}, {"name": "guest", "valid_until": "2090-01-31T01:00:00+01:00"}],
+            "postgresql/databases": [{"name": name, "owner": "app", "schemas": [{"name": "data"}]} for name in ("app", "second", "last")]})
+        c.start()
+        c.wait("a primary", c.announced_primary, 90)
+        self.assertEqual(m.superuser("SELECT count(*) FROM pg_namespace WHERE nspname = 'data'", "last"), "1")
+        self.assertEqual(m.superuser("SELECT rolvaliduntil = '2090-01-31 00:00+00' FROM pg_roles WHERE rolname = 'guest'"), "t")
+
+        m.superuser("CREATE FUNCTION hold() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(29); END';"
+                    "CREATE EVENT TRIGGER hold ON ddl_command_start WHEN TAG IN ('CREATE SCHEMA') EXECUTE FUNCTION hold()", "last")
+        c.overrides["postgresql/databases"][-1]["schemas"].append({"name": "slow"})
+        m.write_config()
+        m.ctl("reload", m.name)
+        c.wait("status tells of the change", lambda: "postgres.accounts" in m.ctl("status", "--check=all", check=False).stdout, BOUND)
+        self.assertNotIn("role guest was changed", m.agent_text())
+
+
 class OwnPasswords(unittest.TestCase):
     """Those of Mainstay's own roles come from a Secret, which somebody changes."""
 

@@ -26,7 +26,9 @@ constexpr Duration kAnswerPatience = seconds(35);  // statement_timeout plus a m
 constexpr char kRolesSql[] =
     "SELECT rolname, rolcanlogin, rolsuper, rolcreatedb, rolcreaterole, rolreplication, rolinherit, "
     "rolconnlimit,"
-    " COALESCE(rolpassword, ''), oid OPERATOR(pg_catalog.=) '10' FROM pg_catalog.pg_authid"
+    " COALESCE(rolpassword, ''), oid OPERATOR(pg_catalog.=) '10',"
+    " pg_catalog.to_char(rolvaliduntil AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS\"Z\"')"
+    " FROM pg_catalog.pg_authid"
     " WHERE rolname OPERATOR(pg_catalog.=) ANY ($1::pg_catalog.name[])";
 constexpr char kMembersSql[] =
     "SELECT m.rolname, g.rolname FROM pg_catalog.pg_auth_members a"
@@ -97,6 +99,7 @@ void AccountKeeper::Step(MonoTime until) {
 
 void AccountKeeper::Begin() {
   phase_ = Phase::kRunning;
+  sent_change_ = false;
   failures_.clear();
   roles_.clear();
   jobs_.clear();
@@ -153,6 +156,7 @@ absl::Status AccountKeeper::Send(const Job& job) {
       return session_.Send(kSchemasSql, {NameArray(names)});
     }
     case Job::Kind::kChange:
+      sent_change_ = true;
       return session_.Send(job.change.sql.c_str(), {});
     case Job::Kind::kPlanRole:
       break;
@@ -207,7 +211,8 @@ void AccountKeeper::Take(const Job& job, const absl::StatusOr<Rows>& rows) {
                                     .inherit = rows->truth(i, 6),
                                     .connection_limit = static_cast<int>(rows->number(i, 7)),
                                     .verifier = rows->text(i, 8),
-                                    .bootstrap = rows->truth(i, 9)};
+                                    .bootstrap = rows->truth(i, 9),
+                                    .valid_until = rows->text(i, 10)};
       }
       return;
     case Job::Kind::kMembers:

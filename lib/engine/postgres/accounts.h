@@ -46,6 +46,7 @@ class AccountKeeper {
   void Stop();
 
   bool running() const { return phase_ == Phase::kRunning; }
+  bool changing() const { return running() && sent_change_; }  // and not only comparing
   bool applied() const { return phase_ == Phase::kSettled && problem_.empty(); }
   const std::string& problem() const { return problem_; }  // of the last run; "" : none
 
@@ -80,6 +81,7 @@ class AccountKeeper {
   std::vector<DatabaseSpec> databases_;
   bool accepts_md5_ = false;  // postgresql.hba
   Phase phase_ = Phase::kDue;
+  bool sent_change_ = false;  // in this run
   Backoff backoff_{std::chrono::seconds(5), std::chrono::minutes(5)};
   std::deque<Job> jobs_;
   std::string connected_to_;

@@ -39,7 +39,8 @@ absl::Status CheckAllRan(const shim::ToolResult& result) {
 
 }  // namespace
 
-// Scripts may rely on the configured roles and databases. What fails here is tried again by the primary.
+// Scripts and the first clients rely on the configured roles and databases. What fails here is tried again by
+// the primary.
 absl::Status PostgresEngine::CreateAccounts(MonoTime deadline) {
   AccountKeeper keeper([this](const std::string& database) {
     ConnectOptions options = control_.AccountSession(database);
@@ -60,14 +61,18 @@ absl::Status PostgresEngine::CreateAccounts(MonoTime deadline) {
 absl::Status PostgresEngine::RunInitScripts(MonoTime deadline) {
   shim::ToolRequest request{.tool = shim::Tool::kInitScripts, .args = {"-l"}};
   const absl::StatusOr<shim::ToolResult> list = shim_.RunTool(request, nullptr, deadline);
-  if (absl::IsInvalidArgument(list.status())) return absl::OkStatus();  // an older shim, which has none
+  const bool older_shim = absl::IsInvalidArgument(list.status());  // it has no scripts
+  if (older_shim || (list.ok() && list->ok() && absl::StripAsciiWhitespace(list->out).empty())) {
+    // A long list must not keep the cluster from being created: the primary does the rest.
+    const absl::Status created = CreateAccounts(deadline - (deadline - BootClock().Now()) / 2);
+    return absl::IsDeadlineExceeded(created) ? absl::OkStatus() : created;
+  }
   MAINSTAY_RETURN_IF_ERROR(list.status());
   if (!list->ok()) {
     return absl::FailedPreconditionError(absl::StrCat("the init scripts cannot be listed: ", list->Describe(),
                                                       ": ", LastLines(list->err),
                                                       ". Check the shim's --init-dirs"));
   }
-  if (absl::StripAsciiWhitespace(list->out).empty()) return absl::OkStatus();
   board_.SetActivity("bootstrap: init scripts");
   MAINSTAY_RETURN_IF_ERROR(CreateAccounts(deadline));
   const std::vector<DatabaseSpec>& databases = guard_.Active().databases;

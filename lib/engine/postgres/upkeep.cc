@@ -63,7 +63,11 @@ void PostgresEngine::KeepAccounts(const election::DbReport& report, MonoTime dea
       Log(LogLevel::kError, "postgres", "Mainstay's own roles could not be checked", {{"error", kept}});
   }
   review_.ReviewIfDue(report, deadline);
-  board_.Set(problem::kAccounts, accounts_.problem());
+  if (accounts_.changing() && accounts_.problem().empty()) {
+    board_.Unknown(problem::kAccounts, "the primary is still creating or changing them");
+  } else {
+    board_.Set(problem::kAccounts, accounts_.problem());
+  }
 }
 
 }  // namespace mainstay::engine::postgres

@@ -52,6 +52,15 @@ TEST(AccountPlan, OnlyWhatDiffersIsChanged) {
             "ALTER ROLE \"app\" NOSUPERUSER CREATEDB CONNECTION LIMIT -1");
 }
 
+TEST(AccountPlan, AnExpiryIsSetOnceAndOtherwiseLeftAlone) {
+  RoleFacts facts = Usual();
+  const UserSpec spec{.name = "app", .valid_until = "2030-01-31T00:00:00Z"};
+  EXPECT_EQ(Role(spec, &facts), "ALTER ROLE \"app\" VALID UNTIL '2030-01-31T00:00:00Z'");
+  facts.valid_until = spec.valid_until;
+  EXPECT_EQ(Role(spec, &facts), "");
+  EXPECT_EQ(Role({.name = "app"}, &facts), "");
+}
+
 TEST(AccountPlan, GrantsThatAreMissing) {
   RoleFacts facts = Usual();
   facts.member_of = {"pg_monitor", "other"};

@@ -53,6 +53,10 @@ absl::StatusOr<std::optional<AccountStatement>> PlanRole(const UserSpec& wanted,
   }
   if (facts == nullptr || facts->connection_limit != wanted.connection_limit)
     absl::StrAppend(&options, " CONNECTION LIMIT ", wanted.connection_limit);
+  if (!wanted.valid_until.empty() && (facts == nullptr || facts->valid_until != wanted.valid_until)) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string literal, QuoteLiteral(wanted.valid_until));
+    absl::StrAppend(&options, " VALID UNTIL ", literal);
+  }
   if (!new_verifier.empty()) {
     MAINSTAY_ASSIGN_OR_RETURN(const std::string literal, QuoteLiteral(new_verifier));
     absl::StrAppend(&options, " PASSWORD ", literal);

@@ -22,7 +22,8 @@ struct RoleFacts {
   int connection_limit = -1;
   std::string verifier;  // rolpassword, "" : none
   std::set<std::string> member_of;
-  bool bootstrap = false;  // initdb created it
+  bool bootstrap = false;   // initdb created it
+  std::string valid_until;  // as in UserSpec; "": no finite time
 };
 
 struct AccountStatement {

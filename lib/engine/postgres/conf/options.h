@@ -38,6 +38,7 @@ struct UserSpec {
   bool inherit = true;
   int connection_limit = -1;
   std::vector<std::string> member_of;
+  std::string valid_until;  // as FormatUtcSeconds writes it; "": the password's expiry is left alone
   friend bool operator==(const UserSpec&, const UserSpec&) = default;
 };
 struct SchemaSpec {
