@@ -4,6 +4,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/convert/bitnami.h"
+#include "agent/convert/ldap.h"
 #include "agent/convert/postgres.h"
 #include "agent/convert/settings.h"
 #include "agent/convert/sources.h"
@@ -32,7 +33,6 @@ global.postgresql.service.ports.postgresql | number 1 65535 | service.primary.po
 shmVolume.sizeLimit | size | shmSize
 containerPorts | differs | the pods listen on 5432
 shmVolume.enabled | differs | the pods always have /dev/shm
-ldap | no | write it as a line of postgresql.hba
 passwordUpdateJob | skip | the agent changes a password when its Secret does
 audit.pgAudit* | no | upstream's image lacks pgaudit
 )";
@@ -150,8 +150,36 @@ void BitnamiServerTls(Conversion* c, Field tls) {
   } else if (TakeCertificates(c, tls, "postgresql.serverTlsSecret") && tls["certCAFilename"]) {
     c->Write(tls["certCAFilename"], "postgresql.parameters.ssl_ca_file",
              Node::String("/etc/mainstay/server-tls/" + tls["certCAFilename"].text()));
+    if (const Field revoked = tls["crlFilename"])
+      c->Write(revoked, "postgresql.parameters.ssl_crl_file",
+               Node::String("/etc/mainstay/server-tls/" + revoked.text()));
   }
+  Skip(tls["crlFilename"], "there is no CA for clients");
   if (enabled) ProvideCertificate(c);
+}
+
+void BitnamiHba(Conversion* c, Field pods) {
+  const Field root = c->root, ldap = root["ldap"];
+  if (const Field map = root["primary.existingConfigmap"].Or(root["configurationConfigMap"])) {
+    c->Apply(root, "primary.pgHbaConfiguration pgHbaConfiguration ldap | no | the ConfigMap may replace it");
+    return RejectOtherClients(c, map, "it is not read, and may have a pg_hba.conf");
+  }
+  TakeHba(c, root["primary.pgHbaConfiguration"].Or(root["pgHbaConfiguration"]), true);
+  if (c->Value("postgresql.hba")) return Skip(ldap, "pgHbaConfiguration replaces it");
+  if (root["tls.enabled"].IsTrue() && root["tls.certCAFilename"]) {
+    // With a CA, Bitnami's image has clients with TLS log in by certificate.
+    Node rule = Node::String("hostssl all all all cert");
+    TakeHba(c, Field(&rule), false);
+    c->Remark(rule.items[0].verdict, "clients' certificates", rule.items[0].note);
+  }
+  if (!ldap["enabled"] || ldap["enabled"].IsFalse()) Skip(ldap, "it is off");
+  for (const Field variable : pods["extraEnvVars"].Elements()) {
+    if (!IsOneOf(variable["name"].text(), "POSTGRESQL_ENABLE_LDAP POSTGRESQL_LDAP_* POSTGRESQL_PGHBA_*"))
+      continue;
+    RejectOtherClients(c, variable, "Bitnami's image made pg_hba.conf with it");
+    Reject(ldap, "a part of it is in extraEnvVars");
+  }
+  TakeLdap(c, ldap);
 }
 
 }  // namespace
@@ -181,13 +209,7 @@ void FromBitnamiPostgresql(Conversion* c) {
                          "postgresqlExtendedConf"})
     TakeParameters(c, root[key]);
   TakeLibraries(c, root["postgresqlSharedPreloadLibraries"]);
-  TakeHba(c, root["primary.pgHbaConfiguration"].Or(root["pgHbaConfiguration"]), true);
-  if (root["tls.enabled"].IsTrue() && root["tls.certCAFilename"] && !c->Value("postgresql.hba")) {
-    // With a CA, Bitnami's image has clients with TLS log in by certificate.
-    Node rule = Node::String("hostssl all all all cert");
-    TakeHba(c, Field(&rule), false);
-    c->Remark(rule.items[0].verdict, "clients' certificates", rule.items[0].note);
-  }
+  BitnamiHba(c, pods);
   Node initdb = Literal("[--encoding=UTF8, --locale=en_US.UTF-8, --data-checksums]");
   const Field arguments = root["primary.initdb.args"];
   const std::vector<std::string> words = Words(arguments.text());

@@ -14,6 +14,13 @@ void FinishPostgresql(Conversion* c) {
   KeepPasswordsOfSource(c);
 }
 
+// Erlang's -proto_dist can stand in a script, a variable or a container's arguments.
+void FinishRabbitmq(Conversion* c) {
+  if (!Mentions(*c->root.node(), "inet_tls") && !Mentions(*c->root.node(), "inet6_tls")) return;
+  c->SetPlain("tls.enabled", "true");
+  c->Remark(Verdict::kChanged, "TLS between brokers", "tls.enabled; the chart generates their certificate");
+}
+
 }  // namespace
 
 constexpr Chart kPostgresqlChart = {
@@ -58,7 +65,8 @@ constexpr Chart kRabbitmqChart = {
         "auth.securePassword extraPlugins communityPlugins loadDefinition memoryHighWatermark "
         "extraConfiguration advancedConfiguration",
     .bitnami_presets_since = 13,
-    .from_bitnami = FromBitnamiRabbitmq};
+    .from_bitnami = FromBitnamiRabbitmq,
+    .finish = FinishRabbitmq};
 
 const Chart* ChartNamed(View name) {
   for (const Chart* chart : kCharts) {

@@ -3,6 +3,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "agent/convert/cloudnative_pg_backup.h"
+#include "agent/convert/ldap.h"
 #include "agent/convert/pods.h"
 #include "agent/convert/postgres.h"
 #include "agent/convert/selectors.h"
@@ -10,6 +11,7 @@
 #include "agent/convert/sources.h"
 #include "agent/convert/standby.h"
 #include "agent/convert/words.h"
+#include "lib/base/wall_clock.h"
 
 namespace mainstay::convert {
 namespace {
@@ -51,7 +53,6 @@ replicationSlots | differs | the agents keep a slot for each member
 logLevel | oneof debug info error | mainstay.log.level
 podSelectorRefs | no | pg_hba.conf takes addresses; networkPolicy.clients takes selectors
 postgresql.pg_ident | no | pg_ident.conf is the agent's
-postgresql.ldap | no | write it as a line of postgresql.hba
 postgresql.enableAlterSystem | no | ALTER SYSTEM could override the election; use postgresql.parameters
 postgresql.extensions | no | the chart mounts no images of extensions; use an image that has them
 postgresql.syncReplicaElectionConstraint postgresql.synchronous | no | the election chooses among all standbys
@@ -110,7 +111,9 @@ void CnpgParameters(Conversion* c, Field postgresql) {
   for (const std::string& setting : Words("wal_level=logical wal_keep_size=512MB max_worker_processes=32 "
                                           "max_parallel_workers=32 max_replication_slots=32"))
     DefaultParameter(c, setting.substr(0, setting.find('=')), setting.substr(setting.find('=') + 1));
+  DefaultParameter(c, "ssl_min_protocol_version", "TLSv1.3");
   TakeHba(c, postgresql["pg_hba"], false);
+  TakeLdap(c, postgresql["ldap"]);
 }
 
 void CnpgDurability(Conversion* c, Field spec) {
@@ -251,12 +254,12 @@ void CnpgRole(Conversion* c, Field source) {
                                       "connectionLimit passwordSecret.name disablePassword"))
     Accept(source[key], "postgresql.users");
   if (source["inRoles"].IsList()) Accept(source["inRoles"], "postgresql.users");
-  if (source["validUntil"])
-    c->Step(
-        "Run ALTER ROLE ... VALID UNTIL for the roles with validUntil; until then their passwords do not "
-        "expire.");
-  c->Apply(source,
-           "bypassrls validUntil comment | no | postgresql.users has no such option; set it with SQL");
+  if (const Field until = source["validUntil"]) {
+    if (!ParseUtc(until.text())) c->Wrong(until, "a time such as 2030-01-31T00:00:00Z");
+    role->Put("validUntil", Node::String(until.text()));
+    Accept(until, "postgresql.users");
+  }
+  c->Apply(source, "bypassrls comment | no | postgresql.users has no such option; set it with SQL");
 }
 
 void CnpgDatabase(Conversion* c, Field spec) {

@@ -238,7 +238,8 @@ bool Conversion::HasOwnImage() {
 }
 
 void Conversion::AskForCertificate(View target) {
-  const std::string secret = (name.empty() ? alias : name) + "-server-tls";
+  // NAME-server-tls is the Secret that the chart generates.
+  const std::string secret = (name.empty() ? alias : name) + "-certificate";
   SetText(target, secret);
   Step(absl::StrCat("Create the Secret ", secret,
                     " with tls.crt, tls.key and ca.crt; no pod starts without it."));

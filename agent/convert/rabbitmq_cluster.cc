@@ -1,5 +1,4 @@
 // A `RabbitmqCluster` of RabbitMQ's operator.
-#include "absl/strings/match.h"
 #include "agent/convert/pods.h"
 #include "agent/convert/settings.h"
 #include "agent/convert/sources.h"
@@ -96,10 +95,6 @@ void FromRabbitmqCluster(Conversion* c) {
   }
   if (!c->Take(spec["tls.secretName"], "text", "rabbitmq.tls.secretName") && spec["secretBackend.vault.tls"])
     c->AskForCertificate("rabbitmq.tls.secretName");
-  if (absl::StrContains(spec["rabbitmq.envConfig"].text(), "_tls"))
-    c->Step(
-        "The old brokers used TLS between each other, and these do not. Decide whether your network may "
-        "carry that.");
   if (c->Value("rabbitmq.tls.secretName")) {
     c->Take(spec["tls.caSecretName"], "text", "rabbitmq.tls.caSecretName");
     c->Take(spec["tls.disableNonTLSListeners"], "flag", "rabbitmq.tls.disableNonTLSListeners");

@@ -280,6 +280,13 @@ void TakeHba(Conversion* c, Field lines, bool complete) {
             "postgresql.hba ends with a reject, since these lines were all there were");
 }
 
+void RejectOtherClients(Conversion* c, Field field, View why) {
+  AddOnce(&c->values.At("postgresql.hba"), "host all all all reject");
+  Reject(field, absl::StrCat(why, "; postgresql.hba rejects its clients"));
+  c->Step(
+      "Replace the last line of postgresql.hba with the rules for your clients; until then it rejects them.");
+}
+
 void TakeLibraries(Conversion* c, Field libraries) {
   if (!IsOpen(libraries) || c->IsTemplate(libraries)) return;
   constexpr char kTarget[] = "postgresql.parameters.shared_preload_libraries";

@@ -26,6 +26,8 @@ void RemarkOnMaxmemory(Conversion* c);
 // Lines of pg_hba.conf, as a list or a text. TLS must have been converted. `complete`: the source admitted
 // nobody else.
 void TakeHba(Conversion* c, Field lines, bool complete);
+// For a field that said who may log in, and cannot be taken: ends postgresql.hba with a reject.
+void RejectOtherClients(Conversion* c, Field field, View why);
 // Adds to shared_preload_libraries; `libraries` is a list, or a text with commas.
 void TakeLibraries(Conversion* c, Field libraries);
 // Adds to RabbitMQ's plugins; `plugins` is a list, or a text with blanks or commas. TLS must have been converted.

@@ -278,7 +278,8 @@ void ZalandoPatroni(Conversion* c, Field patroni) {
   TakeHba(c, patroni["pg_hba"], true);
   if (!patroni["pg_hba"]) {
     c->values.At("postgresql.hba").Append(Node::String("hostnossl all all all reject"));
-    c->Remark(Verdict::kDefault, "pg_hba", "postgresql.hba rejects clients without TLS");
+    c->SetPlain("tls.required", "true");
+    c->Remark(Verdict::kDefault, "pg_hba", "tls.required and postgresql.hba reject connections without TLS");
   }
 }
 
