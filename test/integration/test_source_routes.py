@@ -5,7 +5,9 @@ import pathlib
 import shutil
 import socket
 import subprocess
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import procs
 from base import main
@@ -42,6 +44,29 @@ class Cascade(SourceCase):
         assert_nothing_lost(load, old, *site.members)
         self.assertEqual(site.nonces(), nonces)
 
+    def test_demote_waits_for_the_source_to_reconnect(self):
+        site, old = self.beside_plain(n=2)
+        first = site.start().wait_following()
+        old.stop()
+        old.follow(site)
+        run_when_possible(site, "promote")
+        site.wait_ready()
+        for sql in ("ALTER SYSTEM SET primary_conninfo = ''", "SELECT pg_reload_conf()"):
+            old.superuser(sql)
+        site.wait("the stream has ended", lambda: old.superuser("SELECT count(*) FROM pg_stat_wal_receiver") == "0", 60)
+        site.wait("a switchover", lambda: site.ask("switchover", check=False).returncode == 0, 60)
+        switched = time.monotonic()
+        second = site.wait_primary(60, other_than=first)
+        site.wait_ready()
+        with ThreadPoolExecutor() as pool:
+            demoted = pool.submit(second.ctl, "demote")
+            time.sleep(1)  # for so long the source stays away
+            for sql in ("ALTER SYSTEM RESET primary_conninfo", "SELECT pg_reload_conf()"):
+                old.superuser(sql)
+            if time.monotonic() - switched > 8:
+                self.skipTest("the machine is too slow to return the source while demote waits")
+            self.assertIn("promote the source now", demoted.result().stdout)
+
     def test_a_source_that_streams_from_another_server_is_no_rollback(self):
         site, old = self.beside_plain()
         other = PlainServer(site, "other").copy_of(old)
@@ -53,7 +78,11 @@ class Cascade(SourceCase):
         old.append("postgresql.conf", f"primary_conninfo = 'host={other.run_dir} port={other.pg_port} user=postgres'")
         old.start()
         site.wait_warning("Rollback is not possible now: the source does not stream from this primary", 90)
+        primary = site.wait_ready()
+        epoch = primary.status()["epoch"]
         self.assert_refused(site, "demote", because="name the primary in its primary_conninfo")
+        site.wait_probes([primary])
+        self.assertEqual(primary.status()["epoch"], epoch, "the wait for the source cost the lock")
 
 
 class Proxies(SourceCase):

@@ -70,6 +70,18 @@ absl::StatusOr<bool> SourceFollower::FollowsUs(const SourceAnswer& answer, MonoT
   return follows_us_->value_or(false);
 }
 
+// A change of the primary here cuts the source's stream. No probe runs during this wait, so it is only for that.
+absl::StatusOr<SourceAnswer> SourceFollower::AwaitReconnect(bool* follows_us, MonoTime deadline) {
+  const MonoTime until = std::min(reconnects_by_, deadline - (deadline - BootClock().Now()) / 4);
+  for (;;) {
+    MAINSTAY_ASSIGN_OR_RETURN(SourceAnswer answer, watch_.Fresh(instance_.canceller, deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(*follows_us, FollowsUs(answer, deadline));
+    if (*follows_us || answer.report.state != SourceState::kClosed || BootClock().Now() >= until)
+      return answer;
+    MAINSTAY_RETURN_IF_ERROR(instance_.canceller.Sleep(std::chrono::milliseconds(200), deadline));
+  }
+}
+
 // A load balancer that leads only to a primary hides the source once that has become our standby. A stream proves
 // nothing, since it may be another server's, so the former primary is asked at its own address. Replaces `answer`,
 // or returns the name of the standby that could be the source; "" if there is none.
@@ -168,13 +180,14 @@ absl::Status SourceFollower::Ask(const election::EngineRequest& op, election::So
     return conf_.role().primary ? AskArchiveAsPrimary(findings, deadline)
                                 : AskArchive(op, findings, deadline);
   if (conf_.role().primary) {
-    MAINSTAY_ASSIGN_OR_RETURN(const SourceAnswer answer, watch_.Fresh(instance_.canceller, deadline));
+    bool follows_us = false;
+    MAINSTAY_ASSIGN_OR_RETURN(const SourceAnswer answer, AwaitReconnect(&follows_us, deadline));
     MAINSTAY_ASSIGN_OR_RETURN(const Position at, wal_.OfPrimary(deadline));
     *findings = {.source = answer.report, .own_end = at.offset};
     SuspectBalancer(&findings->source);
     MAINSTAY_ASSIGN_OR_RETURN(findings->obstacle, LowerLimits(deadline));
     if (answer.waits_for_any) findings->obstacle = kWaitsForAny;
-    MAINSTAY_ASSIGN_OR_RETURN(findings->follows_us, FollowsUs(answer, deadline));
+    findings->follows_us = follows_us;
     if (answer.report.state == SourceState::kClosed && !answer.report.mainstay && !answer.receivers.empty() &&
         !findings->follows_us && findings->obstacle.empty())
       findings->obstacle = follows_us_->ok() ? kOtherUpstream : std::string(follows_us_->status().message());

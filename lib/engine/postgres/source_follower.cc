@@ -31,6 +31,8 @@ constexpr char kReadKeptSettings[] =
 
 // A standby whose stream was ended connects again after 100 ms, but its login takes several round trips.
 constexpr Duration kReconnectTime = seconds(2);
+// A plain standby tries again every 5 s, and can take two tries to get onto a new timeline.
+constexpr Duration kSourceReconnectTime = seconds(15);
 constexpr char kEndSlotUser[] =
     "SELECT active_pid, pg_catalog.pg_terminate_backend(active_pid) FROM pg_catalog.pg_replication_slots"
     " WHERE slot_name OPERATOR(pg_catalog.=) $1 AND active";
@@ -307,8 +309,13 @@ void SourceFollower::WatchUpstream(const SourceAnswer& answer, const election::D
 std::string SourceFollower::RollbackBlocker(const SourceAnswer& answer, bool can_ask, MonoTime deadline) {
   const bool mainstay = answer.report.mainstay;
   const char* remedy = mainstay ? "`mainstay status` there" : "its log and its primary_conninfo";
-  if (mainstay ? !answer.receives : answer.receivers.empty())
-    return absl::StrCat("the source does not stream; see ", remedy);
+  if (mainstay ? !answer.receives : answer.receivers.empty()) {
+    return absl::StrCat("the source does not stream",
+                        BootClock().Now() < reconnects_by_
+                            ? " yet, as is usual for some seconds under a new primary; if this lasts, see "
+                            : "; see ",
+                        remedy);
+  }
   if (mainstay && !answer.holder) return "";  // only its holder knows the name with which that site streams
   if (can_ask && BootClock().Now() >= next_upstream_check_) {
     // The probe must not wait for other members, so their answer comes with a later one.
@@ -347,6 +354,7 @@ void SourceFollower::Report(election::DbReport* report, MonoTime deadline) {
   if (auto cascade = watch_.TakeCascade()) follows_us_ = *std::move(cascade);
   if (!report->writable || (!answer.receives && answer.receivers.empty()))
     follows_us_.reset();  // it was about another stream
+  if (!report->writable) reconnects_by_ = BootClock().Now() + kSourceReconnectTime;
   WatchUpstream(answer, *report);
   if (report->writable && answer.report.state == SourceState::kClosed)
     report->source.problem = RollbackBlocker(answer, report->verdict == election::Verdict::kOk, deadline);

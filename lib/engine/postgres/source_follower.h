@@ -65,6 +65,7 @@ class SourceFollower {
                                    MonoTime deadline);
   absl::Status ReadOwnLog(uint64_t end, const ControlData& control, election::SourceFindings* findings,
                           MonoTime deadline);
+  absl::StatusOr<SourceAnswer> AwaitReconnect(bool* follows_us, MonoTime deadline);
   absl::StatusOr<bool> FollowsUs(const SourceAnswer& answer, MonoTime deadline);
   absl::StatusOr<std::optional<bool>> BeginFollowsUs(const SourceAnswer& answer, MonoTime deadline);
   absl::StatusOr<std::string> FindHiddenSource(const std::string& system_id, SourceAnswer* answer,
@@ -103,6 +104,7 @@ class SourceFollower {
   MonoTime source_moved_at_;
   std::optional<absl::StatusOr<bool>> follows_us_;  // as last found; absent: not asked of this stream
   MonoTime next_upstream_check_;
+  MonoTime reconnects_by_;  // until then, this member's promotion explains why the source does not stream
 };
 
 inline constexpr char kOtherUpstream[] =
