@@ -40,7 +40,8 @@ TEST(UsersFile, APasswordFileTellsItsLineAndNothingOfThePassword) {
   EXPECT_EQ(why("good\n"), "");
   EXPECT_EQ(why("good\ntwo words\n"),
             "the password file /s/app of user app: line 2 has a space in it; expected passwords of 1 to 512 "
-            "visible ASCII characters without spaces, one per line");
+            "visible ASCII characters without spaces, one per line. To keep another password, put # and "
+            "its SHA-256 into the user's rules instead");
   EXPECT_TRUE(absl::StrContains(why("caf\xC3\xA9"), "line 1 has a letter that is not ASCII in it"));
   EXPECT_TRUE(
       absl::StrContains(why("\xE2\x80\x9Csecret\xE2\x80\x9D"), "has a typographic quote (U+201C) in it"));

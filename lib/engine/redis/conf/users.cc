@@ -57,7 +57,8 @@ absl::StatusOr<AclRules> PasswordRules(absl::string_view text) {
     if (const std::string wrong = WrongPassword(line); !wrong.empty())
       return absl::FailedPreconditionError(absl::StrCat(
           "line ", number, " ", wrong,
-          "; expected passwords of 1 to 512 visible ASCII characters without spaces, one per line"));
+          "; expected passwords of 1 to 512 visible ASCII characters without spaces, one per line. To keep "
+          "another password, put # and its SHA-256 into the user's rules instead"));
     out.push_back(absl::StrCat(">", line));
   }
   if (out.empty() || out.size() > kMaxUserPasswords)
