@@ -42,6 +42,8 @@ class Refusals(UpgradeCase):
         self.assert_both_refuse("libraries that are missing.*adminpack.*In database: app")
 
     def test_a_library_that_a_role_preloads(self):
+        others = [f"tenant{i}" for i in range(30)]
+        self.sql("".join(f"CREATE ROLE {name}; ALTER ROLE {name} SET session_preload_libraries = auto_explain;" for name in others), "DROP ROLE " + ", ".join(others))
         self.sql("CREATE ROLE clerk; ALTER ROLE clerk SET session_preload_libraries = auto_explain, adminpack", "DROP ROLE clerk")
         self.assert_both_refuse("Logins would fail because of session_preload_libraries for the role clerk: .*adminpack")
 
@@ -89,6 +91,28 @@ class Refusals(UpgradeCase):
         standby.start()
         c.wait_ready()
         self.assert_refused(c, because=f"{standby.name} lacks the programs of both versions")
+
+
+class Limits(UpgradeCase):
+    def test_more_subscriptions_than_the_new_default_allows(self):
+        c = self.cluster(2, old="17").begin()
+        c.primary().superuser("".join(f"CREATE SUBSCRIPTION s{i} CONNECTION '' PUBLICATION p WITH (connect = false);" for i in range(12)), APP)
+        c.primary().superuser("SELECT pg_replication_origin_advance(roname, '0/10') FROM pg_replication_origin")
+        c.upgrade()
+        c.wait_major("18")
+        for m in c.members:
+            self.assertEqual(m.superuser("SELECT count(*) FROM pg_replication_origin_status WHERE remote_lsn = '0/10'"), "12")
+        self.assertEqual(sum(m.logged("upgraded without a copy") for m in c.members), 1)
+
+    def test_two_databases_that_do_not_fit_the_lock_table_together(self):
+        c = self.cluster(1, old="17", overrides={"postgresql/parameters/max_locks_per_transaction": "10", "postgresql/parameters/max_connections": "50"}).begin()
+        for database in ("postgres", APP):
+            c.primary().superuser("DO $$ BEGIN FOR i IN 1..350 LOOP EXECUTE format('CREATE TABLE t%s ()', i); COMMIT; END LOOP; END $$", database)
+        said = " ".join(c.ask("upgrade", "--check").stdout.split())
+        self.assertIn("upgraded one at a time", said)
+        self.assertNotIn("may fail", said)
+        c.upgrade()
+        c.wait_major("18")
 
 
 class Alone(UpgradeCase):

@@ -140,14 +140,13 @@ struct LibraryFilter {
 
   // The line that sets the parameter without its missing libraries; nullopt if the value may stay.
   std::optional<std::string> Rewrite(const std::string& name, const std::string& value) {
-    const bool plugins = name == "local_preload_libraries";
-    if (!plugins && name != "shared_preload_libraries" && name != "session_preload_libraries")
+    if (name != "local_preload_libraries" && name != "shared_preload_libraries" &&
+        name != "session_preload_libraries")
       return std::nullopt;
     const std::vector<std::string> all = engine::postgres::LibraryNames(value);
     std::vector<std::string> kept;
     for (const std::string& library : all) {
-      if (is_missing(plugins && !absl::StrContains(library, '/') ? "$libdir/plugins/" + library : library,
-                     search_path)) {
+      if (is_missing(engine::postgres::PreloadedName(name, library), search_path)) {
         dropped.insert(absl::StrCat(library, " (", name, ")"));
       } else {
         kept.push_back(absl::StrCat("\"", library, "\""));

@@ -19,6 +19,6 @@ mainstay_library(NAME engine_postgres UNITY 9
           health/blockers.cc health/client_probe.cc health/outage_handover.cc health/progress_check.cc health/server_errors.cc
           upgrade/background.cc upgrade/estimate.cc upgrade/repair.cc upgrade/survey.cc upgrade/tools.cc
           upgrade/installer.cc upgrade/unchecked.cc upgrade/upgrader.cc upgrade/upgrader_standby.cc
-          source_by_archive.cc source_clients.cc member_certificate.cc member_links.cc
+          source_by_archive.cc source_clients.cc member_certificate.cc member_links.cc session_libraries.cc upgrade/limits.cc
   DEPS mainstay::engine mainstay::engine_common mainstay::engine_postgres_datadir mainstay::engine_postgres_metrics mainstay::metrics mainstay::shim mainstay::base
   PRIVATE_DEPS mainstay::net mainstay_dep_pq mainstay_dep_openssl)

@@ -12,6 +12,7 @@
 #include "lib/engine/common/restore_note.h"
 #include "lib/engine/postgres/conf/passwords.h"
 #include "lib/engine/postgres/engine.h"
+#include "lib/engine/postgres/session_libraries.h"
 #include "lib/engine/postgres/sql/names.h"
 #include "lib/engine/postgres/sql/risks.h"
 #include "lib/problem/postgres.h"
@@ -28,7 +29,6 @@ constexpr char kLibraries[] =
     "SELECT pg_catalog.current_setting('shared_preload_libraries'),"
     " pg_catalog.current_setting('dynamic_library_path'),"
     " (SELECT setting FROM pg_catalog.pg_config() WHERE name OPERATOR(pg_catalog.=) 'PKGLIBDIR')";
-// What each new session loads: the parameter, its value, and for whom it is set.
 constexpr char kAnyFile[] =
     "SELECT pg_catalog.count(*) FROM pg_catalog.unnest(pg_catalog.string_to_array($1, '|')) AS f(path)"
     " WHERE (pg_catalog.pg_stat_file(f.path, true)).size IS NOT NULL";
@@ -115,19 +115,14 @@ absl::Status PostgresEngine::CheckLibraries(std::vector<std::string>* problems, 
 
 // The agent's own sessions load none of these, so its probe does not notice that logins fail.
 absl::Status PostgresEngine::CheckSessionLibraries(std::vector<std::string>* problems, MonoTime deadline) {
-  const std::string sql =
-      absl::StrCat("SELECT key, ", HexOfBytes("value"), ", ", HexOfBytes("whom"), kSessionLibraries);
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(sql.c_str(), {}, deadline));
-  for (int i = 0; i < rows.size(); ++i) {
-    for (std::string library : LibraryNames(Readable(absl::HexStringToBytes(rows.text(i, 1))))) {
-      if (rows.text(i, 0) == "local_preload_libraries" && !absl::StrContains(library, '/'))
-        library.insert(0, "$libdir/plugins/");
-      MAINSTAY_ASSIGN_OR_RETURN(const bool there, HasLibrary(library, deadline));
-      if (there) continue;
-      problems->push_back(absl::StrCat("New sessions fail: ", rows.text(i, 0), " for ",
-                                       Readable(absl::HexStringToBytes(rows.text(i, 2))), " names ", library,
-                                       ", which does not exist. Install it, or remove it from that setting"));
-    }
+  constexpr size_t kMaxMissing = 20;  // any role can list as many as it likes
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(SessionLibrariesSql().c_str(), {}, deadline));
+  for (const SessionLibrary& library : SessionLibraries(rows)) {
+    MAINSTAY_ASSIGN_OR_RETURN(const bool there, HasLibrary(library.name, deadline));
+    if (there) continue;
+    problems->push_back(absl::StrCat("New sessions fail: ", library.set_by, " names ", library.name,
+                                     ", which does not exist. Install it, or remove it from that setting"));
+    if (problems->size() == kMaxMissing) break;
   }
   return absl::OkStatus();
 }

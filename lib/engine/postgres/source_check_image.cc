@@ -57,7 +57,7 @@ constexpr char kPreloadedSql[] =
     "SELECT name, setting, true FROM pg_settings WHERE name = 'shared_preload_libraries'"
     " UNION SELECT split_part(c, '=', 1), substr(c, strpos(c, '=') + 1), false FROM pg_db_role_setting,"
     " unnest(setconfig) c WHERE split_part(c, '=', 1) IN ('session_preload_libraries',"
-    " 'local_preload_libraries') ORDER BY 3 DESC, 1, 2 LIMIT 50";
+    " 'local_preload_libraries') ORDER BY 3 DESC, 1, 2";
 
 // Questions for one run of the trial cluster, each with what to do with its answer.
 class TrialQuestions {
@@ -192,9 +192,7 @@ absl::Status AskPreloaded(SourceSurvey* s, TrialQuestions* q) {
         AskSharedLibrary(s, library, q);
         continue;
       }
-      const bool plugin = setting == "local_preload_libraries" && !absl::StrContains(library, '/');
-      q->Ask(absl::StrCat("The library ", library),
-             HasLibrarySql(*s, absl::StrCat(plugin ? "$libdir/plugins/" : "", library)),
+      q->Ask(absl::StrCat("The library ", library), HasLibrarySql(*s, PreloadedName(setting, library)),
              [=](const std::string& has) {
                if (has == "true") return;
                s->Problem(absl::StrCat("A role or database of the source has the library ", library, " in ",

@@ -26,6 +26,11 @@ std::vector<std::string> LibraryNames(absl::string_view value) {
   return out;
 }
 
+std::string PreloadedName(absl::string_view setting, absl::string_view library) {
+  const bool plugin = setting == "local_preload_libraries" && !absl::StrContains(library, '/');
+  return absl::StrCat(plugin ? "$libdir/plugins/" : "", library);
+}
+
 std::vector<std::string> LibraryFiles(absl::string_view name, absl::string_view search,
                                       absl::string_view libdir) {
   std::vector<std::string> out;

@@ -14,15 +14,8 @@ namespace mainstay::engine::postgres {
 
 // The libraries of a value of shared_preload_libraries.
 std::vector<std::string> LibraryNames(absl::string_view value);
-// Ends a SELECT of the settings by which new sessions load libraries. Its columns are key, value and whom.
-inline constexpr char kSessionLibraries[] =
-    " FROM ((SELECT DISTINCT ON (lower(name)) lower(name) AS key, setting AS value, 'all' AS whom"
-    " FROM pg_file_settings ORDER BY lower(name), seqno DESC) UNION ALL"
-    " SELECT lower(split_part(c, '=', 1)), substr(c, strpos(c, '=') + 1), COALESCE(NULLIF(concat_ws(' in ',"
-    " 'the role ' || r.rolname, 'the database ' || d.datname), ''), 'all') FROM pg_db_role_setting s"
-    " LEFT JOIN pg_roles r ON r.oid = s.setrole LEFT JOIN pg_database d ON d.oid = s.setdatabase,"
-    " unnest(s.setconfig) c) q WHERE key IN ('session_preload_libraries', 'local_preload_libraries') LIMIT "
-    "20";
+// What the server loads for a library that the parameter `setting` lists.
+std::string PreloadedName(absl::string_view setting, absl::string_view library);
 // The paths that the server tries for a library, in order. `search`: dynamic_library_path.
 std::vector<std::string> LibraryFiles(absl::string_view name, absl::string_view search,
                                       absl::string_view libdir);

@@ -46,6 +46,8 @@ constexpr bool UpgradeKeepsSubscriptions(int major) { return major >= 17; }
 // pg_upgrade to such a server keeps most statistics; its initdb needs --no-data-checksums to do without (18).
 constexpr bool UpgradeKeepsStatistics(int major) { return major >= 18; }
 constexpr bool HasChecksumsByDefault(int major) { return major >= 18; }
+// max_active_replication_origins (18).
+constexpr bool HasOriginLimit(int major) { return major >= 18; }
 // Logical slots work with wal_level = replica: effective_wal_level rises by itself (19).
 constexpr bool RaisesWalLevelForSlots(int major) { return major >= 19; }
 

@@ -61,7 +61,7 @@ class RehearsalRun {
     MAINSTAY_RETURN_IF_ERROR(CheckKnownMajor(to_, "The new programs"));
     MAINSTAY_RETURN_IF_ERROR(RemovePath(dir_, deadline_));
     const LocalServer live{options_, options_.socket_dir, options_.port, from_};
-    MAINSTAY_ASSIGN_OR_RETURN(survey_, SurveyForUpgrade(live, stop_, deadline_));
+    MAINSTAY_ASSIGN_OR_RETURN(survey_, SurveyForUpgrade(live, to_, stop_, deadline_));
     for (const std::string& setting : refused)
       survey_.notes.push_back(
           absl::StrCat(setting, ". It was not rehearsed, and takes effect if version ", to_, " accepts it."));

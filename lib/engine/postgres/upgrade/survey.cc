@@ -18,6 +18,7 @@
 #include "lib/engine/postgres/sql/site_text.h"
 #include "lib/engine/postgres/sql/traits.h"
 #include "lib/engine/postgres/sql/upgrade_rules.h"
+#include "lib/engine/postgres/upgrade/limits.h"
 #include "lib/engine/postgres/upgrade/unchecked.h"
 
 namespace mainstay::engine::postgres {
@@ -271,8 +272,8 @@ absl::StatusOr<std::vector<std::string>> LocalServer::Databases(const Canceller&
   return out;
 }
 
-absl::StatusOr<UpgradeSurvey> SurveyForUpgrade(const LocalServer& live, const Canceller& canceller,
-                                               MonoTime deadline) {
+absl::StatusOr<UpgradeSurvey> SurveyForUpgrade(const LocalServer& live, int new_major,
+                                               const Canceller& canceller, MonoTime deadline) {
   UpgradeSurvey survey;
   Connection session(&canceller);
   MAINSTAY_RETURN_IF_ERROR(live.Connect(&session, "postgres", deadline));
@@ -282,6 +283,7 @@ absl::StatusOr<UpgradeSurvey> SurveyForUpgrade(const LocalServer& live, const Ca
   JudgeFormat(format, live, &survey);
   MAINSTAY_RETURN_IF_ERROR(SurveyMember(&session, live.options.member, deadline, &survey));
   MAINSTAY_RETURN_IF_ERROR(SurveyLostSettings(&session, deadline, &survey));
+  MAINSTAY_RETURN_IF_ERROR(SurveyOrigins(&session, new_major, deadline, &survey));
   survey.installer = format.text(0, kInstaller);
   survey.on_standby = format.truth(0, kSurveyedStandby);
   survey.version = session.server_version();
@@ -307,6 +309,7 @@ absl::StatusOr<UpgradeSurvey> SurveyForUpgrade(const LocalServer& live, const Ca
       sizes.created[rows.number(i, 0)] += static_cast<uint64_t>(rows.number(i, 1));
       sizes.files += static_cast<uint64_t>(rows.number(i, 2));
     }
+    MAINSTAY_RETURN_IF_ERROR(SurveyLocks(&session, database, deadline, &survey));
     MAINSTAY_ASSIGN_OR_RETURN(survey.collations[database],
                               ReadCollations(&session, live.major, true, deadline));
   }

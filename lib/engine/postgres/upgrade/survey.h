@@ -38,6 +38,9 @@ struct UpgradeSurvey {
   bool slots_on_standbys = false;  // they can have logical slots of their own
   std::string unused_hba_lines;    // an array of the numbers of those that this version complains of too
   UpgradeSizes sizes;
+  int jobs = 2;                                   // databases at a time; see limits.h
+  int64_t most_tables = 0;                        // of one database
+  int64_t origins = 0;                            // the limit of replication origins to keep; 0: none
   std::optional<std::string> primarys_auto_conf;  // on a standby; the upgrade runs with that file
   std::string lost_settings;                      // a sentence about those that pg_upgrade drops; "": none
   std::vector<std::string> problems, notes;       // sentences
@@ -45,8 +48,8 @@ struct UpgradeSurvey {
   std::map<std::string, std::map<std::string, std::string>> collations;
 };
 
-absl::StatusOr<UpgradeSurvey> SurveyForUpgrade(const LocalServer& live, const Canceller& canceller,
-                                               MonoTime deadline);
+absl::StatusOr<UpgradeSurvey> SurveyForUpgrade(const LocalServer& live, int new_major,
+                                               const Canceller& canceller, MonoTime deadline);
 // Adds the collations that `rehearsed` sorts differently, the lines of pg_hba.conf that it refuses, the objects that it
 // finds stale, and the extensions that it could update. `dir`: its data directory.
 absl::Status CompareRehearsed(const LocalServer& rehearsed, const std::string& dir,

@@ -23,13 +23,13 @@
 #include "lib/engine/postgres/sql/risks.h"
 #include "lib/engine/postgres/sql/traits.h"
 #include "lib/engine/postgres/sql/upgrade_output.h"
+#include "lib/engine/postgres/upgrade/limits.h"
 
 namespace mainstay::engine::postgres {
 namespace {
 
 constexpr size_t kMaxEvidence = 1500;
 constexpr off_t kLogTail = 16 << 10;
-constexpr int kUpgradeJobs = 2;  // databases at a time
 
 std::string Squeezed(absl::string_view text) {
   return absl::StrJoin(absl::StrSplit(text, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty()), " ");
@@ -146,6 +146,7 @@ absl::Status InitForUpgrade(shim::Client* shim, const Options& options, const Up
   const std::string settings = absl::StrCat(
       SettingsForUpgrade(major), "max_wal_size = ", survey.sizes.WalLimit() >> 20, "MB\n", more_settings);
   MAINSTAY_RETURN_IF_ERROR(CarryOwnFiles(options.data_dir, dir, settings));
+  MAINSTAY_RETURN_IF_ERROR(KeepOriginLimit(survey.origins, dir));
   if (!survey.primarys_auto_conf) return absl::OkStatus();
   return AtomicWriteFile(dir + "/postgresql.auto.conf", *survey.primarys_auto_conf + settings,
                          {.mode = 0600});
@@ -161,7 +162,7 @@ shim::ToolRequest UpgradeRequest(shim::Tool tool, const Options& options, const 
                   "-U", survey.installer,
                   "-p", std::to_string(options.port),
                   "-P", std::to_string(ScratchPort(options)),
-                  "-j", std::to_string(kUpgradeJobs)};
+                  "-j", std::to_string(survey.jobs)};
   request.passfile = options.password_file;
   return request;
 }

@@ -1,5 +1,6 @@
 #include "lib/engine/postgres/upgrade/unchecked.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -7,6 +8,7 @@
 #include "lib/base/result.h"
 #include "lib/base/secrets.h"
 #include "lib/base/strings.h"
+#include "lib/engine/postgres/session_libraries.h"
 #include "lib/engine/postgres/sql/quoting.h"
 #include "lib/engine/postgres/sql/risks.h"
 
@@ -24,8 +26,7 @@ UNION ALL SELECT format('GRANT CREATE ON TABLESPACE %I TO %s', spcname,
 FROM pg_tablespace, aclexplode(spcacl) WHERE spcname ~ '^pg_' AND grantee <> spcowner
 UNION ALL SELECT format('GRANT %s TO %s', g, m)
 FROM (SELECT roleid::regrole::text g, member::regrole::text m FROM pg_auth_members) a WHERE g ~ '^pg_' AND m ~ '^pg_'
-  AND NOT (m = 'pg_monitor' AND g IN ('pg_read_all_settings', 'pg_read_all_stats', 'pg_stat_scan_tables'))
-LIMIT 100)sql";
+  AND NOT (m = 'pg_monitor' AND g IN ('pg_read_all_settings', 'pg_read_all_stats', 'pg_stat_scan_tables')))sql";
 constexpr char kUnavailableExtensions[] =
     "SELECT string_agg(extname, ', ' ORDER BY extname) FROM pg_extension"
     " WHERE extname NOT IN (SELECT name FROM pg_available_extensions)";
@@ -34,9 +35,13 @@ constexpr char kUnavailableExtensions[] =
 
 absl::Status SurveyLostSettings(Connection* session, MonoTime deadline, UpgradeSurvey* survey) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows builtin, session->Query(kChangesOfBuiltins, {}, deadline));
-  for (int i = 0; i < builtin.size(); ++i)
+  const int named = std::min<int>(builtin.size(), kMaxNamedInReport);
+  for (int i = 0; i < named; ++i)
     survey->notes.push_back(absl::StrCat(
         "This is not carried over, so run it again afterwards: ", Readable(builtin.text(i, 0)), "."));
+  if (named < builtin.size())
+    survey->notes.push_back(absl::StrCat("Neither are ", builtin.size() - named,
+                                         " more such grants; see pg_tablespace and pg_auth_members."));
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, session->Query(kSettingsOfAllRoles, {}, deadline));
   if (rows.size() == 0) return absl::OkStatus();
   std::vector<std::string> settings;
@@ -54,20 +59,19 @@ absl::Status SurveyLostSettings(Connection* session, MonoTime deadline, UpgradeS
 }
 
 absl::Status SurveySessionLibraries(Connection* session, MonoTime deadline, UpgradeSurvey* survey) {
-  const std::string sql = absl::StrCat("SELECT key, value, whom", kSessionLibraries);
-  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, session->Query(sql.c_str(), {}, deadline));
-  for (int i = 0; i < rows.size(); ++i) {
-    for (std::string library : LibraryNames(rows.text(i, 1))) {
-      if (rows.text(i, 0) == "local_preload_libraries" && !absl::StrContains(library, '/'))
-        library.insert(0, "$libdir/plugins/");
-      MAINSTAY_ASSIGN_OR_RETURN(const std::string literal, QuoteLiteral(library));
-      const absl::Status loaded = session->Query(("LOAD " + literal).c_str(), {}, deadline).status();
-      if (loaded.ok()) continue;
-      if (SqlState(loaded).empty()) return loaded;
-      survey->problems.push_back(Readable(absl::StrCat(
-          "Logins would fail because of ", rows.text(i, 0), " for ", rows.text(i, 2), ": ",
-          Cut(loaded.message(), 400), ". Take an image that has the library, or reset that setting.")));
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, session->Query(SessionLibrariesSql().c_str(), {}, deadline));
+  for (const SessionLibrary& library : SessionLibraries(rows)) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string literal, QuoteLiteral(library.name));
+    const absl::Status loaded = session->Query(("LOAD " + literal).c_str(), {}, deadline).status();
+    if (loaded.ok()) continue;
+    if (SqlState(loaded).empty()) return loaded;
+    if (survey->problems.size() >= kMaxNamedInReport) {
+      survey->problems.emplace_back("More preloaded libraries are missing than are named here.");
+      break;
     }
+    survey->problems.push_back(Readable(
+        absl::StrCat("Logins would fail because of ", library.set_by, ": ", Cut(loaded.message(), 400),
+                     ". Take an image that has the library, or reset that setting.")));
   }
   return absl::OkStatus();
 }

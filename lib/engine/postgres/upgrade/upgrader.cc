@@ -14,6 +14,7 @@
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/upgrade_files.h"
 #include "lib/engine/postgres/datadir/wal_volume.h"
+#include "lib/engine/postgres/upgrade/limits.h"
 #include "lib/engine/postgres/upgrade/tools.h"
 #include "lib/problem/postgres.h"
 
@@ -133,18 +134,20 @@ absl::StatusOr<std::string> Upgrader::MakeUpgraded(const ControlData& former, co
     MAINSTAY_RETURN_IF_ERROR(
         WriteKit({former.system_id, id, former.checkpoint, former.CleanEnd()}, dir_.path(), dir, changed));
   }
-  MAINSTAY_RETURN_IF_ERROR(Finish(deadline));
+  MAINSTAY_RETURN_IF_ERROR(Finish(survey->origins, deadline));
   return id;
 }
 
 // Makes <data>.mainstay.upgrade this member's, as for a clone.
-absl::Status Upgrader::Finish(MonoTime deadline, const std::function<absl::Status()>& last_check) {
+absl::Status Upgrader::Finish(int64_t origins, MonoTime deadline,
+                              const std::function<absl::Status()>& last_check) {
   const std::string dir = dir_.Upgraded();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string wal, options_.wal_dir.empty()
                                                        ? WalFolderForCopy(dir_.path(), deadline)
                                                        : NewWalFolder(options_));
   if (!wal.empty()) MAINSTAY_RETURN_IF_ERROR(MoveWal(dir, wal));
   MAINSTAY_RETURN_IF_ERROR(CarryOwnFiles(dir_.path(), dir, ""));
+  MAINSTAY_RETURN_IF_ERROR(KeepOriginLimit(origins, dir));
   MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir).status());
   MAINSTAY_RETURN_IF_ERROR(conf_.WriteFiles(dir, StandbyRole(0)));
   if (last_check) MAINSTAY_RETURN_IF_ERROR(last_check());

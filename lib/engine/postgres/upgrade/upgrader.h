@@ -56,7 +56,8 @@ class Upgrader {
   absl::Status WriteRepairs(int former_version, std::vector<std::string> warnings);
   absl::StatusOr<std::string> MakeUpgraded(const ControlData& former, const TableFiles& before, int major,
                                            MonoTime deadline);
-  absl::Status Finish(MonoTime deadline, const std::function<absl::Status()>& last_check = nullptr);
+  absl::Status Finish(int64_t origins, MonoTime deadline,
+                      const std::function<absl::Status()>& last_check = nullptr);
   absl::Status AdmitForRehearsal(MonoTime deadline);
   absl::Status RemoveLeftovers(const election::DbReport& report, MonoTime deadline);
 

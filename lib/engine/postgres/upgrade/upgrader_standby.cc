@@ -12,6 +12,7 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/datadir/slot_plan.h"
 #include "lib/engine/postgres/datadir/upgrade_files.h"
+#include "lib/engine/postgres/upgrade/limits.h"
 #include "lib/engine/postgres/upgrade/upgrader.h"
 #include "lib/engine/postgres/wal/lsn.h"
 
@@ -135,10 +136,11 @@ absl::Status Upgrader::LinkOwnFiles(Connection* session, const Target& target, M
   board_.SetActivity(absl::StrCat("upgrading to PostgreSQL ", state.next_major));
   MAINSTAY_RETURN_IF_ERROR(Begin(state.next_major, deadline));
   MAINSTAY_RETURN_IF_ERROR(FetchKit(session, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(const int64_t origins, PrimarysOriginLimit(session, major, deadline));
   MAINSTAY_RETURN_IF_ERROR(StopAt(kit, deadline));
   MAINSTAY_RETURN_IF_ERROR(ApplyKit(dir_.path(), dir_.Upgraded()));
   MAINSTAY_RETURN_IF_ERROR(DataDir::WriteStandbySignal(dir_.Upgraded()));
-  MAINSTAY_RETURN_IF_ERROR(Finish(deadline, [&] { return MendSettings(session, deadline); }));
+  MAINSTAY_RETURN_IF_ERROR(Finish(origins, deadline, [&] { return MendSettings(session, deadline); }));
   return Swap(deadline);
 }
 

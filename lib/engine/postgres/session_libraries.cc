@@ -1,0 +1,42 @@
+#include "lib/engine/postgres/session_libraries.h"
+
+#include <cstdint>
+#include <map>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "lib/engine/postgres/sql/risks.h"
+
+namespace mainstay::engine::postgres {
+
+std::string SessionLibrariesSql() {
+  return absl::StrCat("SELECT key, ", HexOfBytes("value"), ", ", HexOfBytes("min(whom)"), R"sql(, count(*)
+FROM ((SELECT DISTINCT ON (lower(name)) lower(name) AS key, setting AS value, 'all' AS whom
+    FROM pg_file_settings ORDER BY lower(name), seqno DESC)
+  UNION ALL SELECT lower(split_part(c, '=', 1)), substr(c, strpos(c, '=') + 1),
+    COALESCE(NULLIF(concat_ws(' in ', 'the role ' || r.rolname, 'the database ' || d.datname), ''), 'all')
+  FROM pg_db_role_setting s LEFT JOIN pg_roles r ON r.oid = s.setrole
+    LEFT JOIN pg_database d ON d.oid = s.setdatabase, unnest(s.setconfig) c) q
+WHERE key IN ('session_preload_libraries', 'local_preload_libraries') GROUP BY key, value ORDER BY 3, 1)sql");
+}
+
+std::vector<SessionLibrary> SessionLibraries(const Rows& rows) {
+  const auto text = [&](int row, int column) {
+    return Readable(absl::HexStringToBytes(rows.text(row, column)));
+  };
+  std::vector<SessionLibrary> out;
+  std::map<std::string, int64_t> uses;
+  for (int i = 0; i < rows.size(); ++i) {
+    for (const std::string& listed : LibraryNames(text(i, 1))) {
+      const std::string name = PreloadedName(rows.text(i, 0), listed);
+      if (uses[name] == 0) out.push_back({name, absl::StrCat(rows.text(i, 0), " for ", text(i, 2))});
+      uses[name] += rows.number(i, 3);
+    }
+  }
+  for (SessionLibrary& library : out) {
+    if (uses[library.name] > 1) absl::StrAppend(&library.set_by, " and ", uses[library.name] - 1, " more");
+  }
+  return out;
+}
+
+}  // namespace mainstay::engine::postgres
