@@ -50,6 +50,8 @@ void CheckHttp(const v1::AgentConfig& m, const AddProblem& add) {
   CheckUser(m, add);
   if (h.tls() && m.tls().cert().empty())
     add("http.tls", "true", "has no certificates", "set tls.ca, tls.cert and tls.key as well");
+  if (!h.certificate_dir().empty())
+    CheckAbsolute("http.certificate_dir", h.certificate_dir(), "its path", add);
   if (h.allow_size() > kMaxAllow)
     add("http.allow", absl::StrCat(h.allow_size()), "are too many", absl::StrCat("give at most ", kMaxAllow));
   for (int i = 0; i < h.allow_size(); ++i) {

@@ -90,6 +90,7 @@ struct HttpConfig {
   bool patroni_metrics = false;
   std::string user;           // "" : no basic authentication
   std::string password_file;  // of the user
+  std::string certificate_dir;
   bool tls = false;
   std::vector<std::string> allow;
   std::string advertised;  // host:port, "" : to be derived
@@ -175,6 +176,11 @@ struct RabbitmqConfig {
   std::string node;
   std::string bind;
   uint16_t port = 0;
+  engine::MemberTls tls;  // the member's files, or those of rabbitmq.tls_dir
+  std::string tls_name;   // in every broker's certificate
+  std::string tls_bind;   // rabbitmq.bind; if TLS is required, `bind` is the loopback
+  uint16_t tls_port = 0;  // 0: none
+  bool ipv6 = false;
   uint16_t dist_port = 0;  // 0: looked up in epmd
   uint16_t epmd_port = 0;
   uint16_t prometheus_port = 0;

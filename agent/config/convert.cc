@@ -110,6 +110,7 @@ HttpConfig ToHttp(const v1::AgentConfig& m) {
   out.user = h.user();
   out.password_file = h.password_file();
   out.tls = h.tls();
+  out.certificate_dir = h.certificate_dir();
   out.allow = {h.allow().begin(), h.allow().end()};
   out.advertised = rpc::BracketIpv6(m.advertise().http());
   out.no_load_balance = m.tags().no_load_balance();
@@ -158,6 +159,7 @@ Config ConvertConfig(std::shared_ptr<const v1::AgentConfig> message) {
   c.redis_source = ConvertRedisSource(m);
   c.tls = ToTls(m);
   if (OffersMemberFiles(m)) c.database_tls = {c.tls.ca, c.tls.cert, c.tls.key};
+  if (!c.database_tls.offered()) c.database_tls.withheld_key = c.tls.key;
   c.database_tls.required = m.tls().required();
   c.upgrade_by_itself = m.upgrade().start() == v1::Upgrade::START_AUTO;
   c.upgrade_reindexes = m.upgrade().reindex() == v1::Upgrade::REINDEX_AUTO;

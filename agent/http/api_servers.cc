@@ -18,6 +18,7 @@
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
 #include "lib/http/server.h"
+#include "lib/net/key_pair_files.h"
 #include "lib/rpc/server.h"
 
 namespace mainstay::agent {
@@ -85,6 +86,12 @@ class ApiServersImpl : public ApiServers {
       http_options.max_answer_bytes = http_options.max_pending_bytes = extras_.largest_answer;
     if (tls_ != nullptr)
       http_options.tls = [tls = tls_, clients = config_.http.tls] { return ToTexts(*tls, clients); };
+    // The clients of http.tls trust the members' CA.
+    if (!config_.http.certificate_dir.empty() && !config_.http.tls) {
+      http_options.tls = [dir = config_.http.certificate_dir, files = net::KeyPairFiles()]() mutable {
+        return files.Poll(dir + "/tls.crt", dir + "/tls.key", BootClock().Now());
+      };
+    }
     auto http = http::Server::Start(
         loop_, std::move(http_options),
         [this](const http::Request& request, const http::Reply& reply) { router_.Answer(request, reply); });

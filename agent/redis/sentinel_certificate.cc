@@ -4,7 +4,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "lib/base/mounted_file.h"
 #include "lib/engine/redis/conf/conf.h"
 
 namespace mainstay::agent {
@@ -24,17 +23,10 @@ void SentinelCertificate::Configure(const Config& config) {
 }
 
 const net::TlsPems& SentinelCertificate::Poll(MonoTime now) {
-  constexpr size_t kMaxBytes = 256 * 1024;
-  if (now < next_) return texts_;
-  next_ = now + std::chrono::seconds(10);
-  of_server_ = !server_.key.empty() && (of_server_ || access(server_.key.c_str(), R_OK) == 0);
+  if (reader_.Due(now))
+    of_server_ = !server_.key.empty() && (of_server_ || access(server_.key.c_str(), R_OK) == 0);
   const Files& files = of_server_ ? server_ : member_;
-  if (files.key.empty()) return texts_;
-  // The port logs an empty text as unusable. The checks of the server's and the member's files name the cause.
-  const std::string cert = ReadMountedFile(files.cert, kMaxBytes).value_or("");
-  const std::string key = ReadMountedFile(files.key, kMaxBytes).value_or("");
-  if (cert != texts_.cert || key != texts_.key) texts_ = {"", cert, key, texts_.generation + 1};
-  return texts_;
+  return reader_.Poll(files.cert, files.key, now);
 }
 
 }  // namespace mainstay::agent

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "agent/config/config.h"
-#include "lib/net/tls_server.h"
+#include "lib/net/key_pair_files.h"
 
 namespace mainstay::agent {
 
@@ -22,8 +22,7 @@ class SentinelCertificate {
   };
   Files server_, member_;
   bool of_server_ = false;  // it stays so while a renewal has removed the key
-  net::TlsPems texts_;
-  MonoTime next_;
+  net::KeyPairFiles reader_;
 };
 
 }  // namespace mainstay::agent

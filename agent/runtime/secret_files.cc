@@ -36,6 +36,7 @@ constexpr size_t kMaxSecretFiles = 2000, kMaxSecretName = 253, kMaxSecretPath = 
 
 struct SecretFile {
   std::string secret, key, path;
+  bool config_map = false;  // `secret` names one
 };
 using SecretData = std::map<std::string, std::string>;
 
@@ -46,7 +47,9 @@ absl::StatusOr<std::vector<SecretFile>> ReadSecretList(const std::string& path) 
   std::vector<SecretFile> out;
   for (const JsonView& view : files) {
     SecretFile& file = out.emplace_back();
-    MAINSTAY_ASSIGN_OR_RETURN(file.secret, view.String("secret", kMaxSecretName));
+    file.config_map = view.Has("configMap");
+    MAINSTAY_ASSIGN_OR_RETURN(file.secret,
+                              view.String(file.config_map ? "configMap" : "secret", kMaxSecretName));
     MAINSTAY_ASSIGN_OR_RETURN(file.key, view.StringOr("key", kMaxSecretName, ""));
     MAINSTAY_ASSIGN_OR_RETURN(file.path, view.String("path", kMaxSecretPath));
     if (file.secret.empty()) return view.Wrong("secret", "a name");
@@ -56,9 +59,10 @@ absl::StatusOr<std::vector<SecretFile>> ReadSecretList(const std::string& path) 
 }
 
 // Unavailable: the API server did not answer, so it would not for the next Secret either.
-absl::StatusOr<SecretData> GetSecret(kube::Client* client, const std::string& name) {
-  const kube::Result result = client->Get({"", "v1", client->config().ns, "secrets", name, ""},
-                                          {.deadline = BootClock().Now() + kSecretTimeout});
+absl::StatusOr<SecretData> GetSecret(kube::Client* client, const SecretFile& file) {
+  const kube::Result result = client->Get(
+      {"", "v1", client->config().ns, file.config_map ? "configmaps" : "secrets", file.secret, ""},
+      {.deadline = BootClock().Now() + kSecretTimeout});
   if (!result.object.has_value()) {
     const kube::Error& error = result.error;
     if (error.reason == "NotFound")
@@ -72,8 +76,9 @@ absl::StatusOr<SecretData> GetSecret(kube::Client* client, const std::string& na
   if (data == result.object->end()) return out;
   for (const auto& item : data->items()) {
     if (absl::StrContains(item.key(), '/') || !item.value().is_string() ||
-        !absl::Base64Unescape(item.value().get<std::string>(), &out[item.key()]))
+        (!file.config_map && !absl::Base64Unescape(item.value().get<std::string>(), &out[item.key()])))
       return absl::DataLossError("the API server's answer is malformed");
+    if (file.config_map) out[item.key()] = item.value().get<std::string>();
   }
   return out;
 }
@@ -109,7 +114,7 @@ absl::Status WriteSecretFolder(const std::string& path, const SecretData& data) 
 }
 
 absl::Status CopySecret(kube::Client* client, const SecretFile& file) {
-  MAINSTAY_ASSIGN_OR_RETURN(const SecretData data, GetSecret(client, file.secret));
+  MAINSTAY_ASSIGN_OR_RETURN(const SecretData data, GetSecret(client, file));
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(DirName(file.path), 0700));
   if (file.key.empty())
     return HasSecretData(file.path, data) ? absl::OkStatus() : WriteSecretFolder(file.path, data);
@@ -203,8 +208,8 @@ class SecretFiles::Thread final : public BackgroundThread {
       absl::Status copied = CopySecret(client, file);
       if (absl::IsUnavailable(copied)) return copied;
       if (!copied.ok() && failed.size() < kMaxSecretWarnings)
-        failed.push_back(absl::StrCat("The Secret ", file.secret, " cannot be copied to ", file.path, ": ",
-                                      copied.message(), "."));
+        failed.push_back(absl::StrCat(file.config_map ? "The ConfigMap " : "The Secret ", file.secret,
+                                      " cannot be copied to ", file.path, ": ", copied.message(), "."));
     }
     failed_ = std::move(failed);
     return absl::OkStatus();

@@ -5,6 +5,7 @@
 //
 // Without a key, `path` becomes a folder with all keys, which change together. The Secrets are read at each
 // reload and once a minute. One that cannot be read is reported, keeps its last copy, and holds up no other.
+// "configMap" may stand in the place of "secret".
 //
 // RBAC: get on these Secrets, by name.
 // Thread rules: as Part.

@@ -23,8 +23,9 @@ namespace {
 constexpr Duration kCallTimeout = std::chrono::seconds(10);
 // The Job's Role and NetworkPolicy are as new as its pod, and may take a moment to count.
 constexpr Duration kRetryFor = std::chrono::seconds(40);
-// For the claims of an uninstalled release, which last as long as its pods. Below the Job's own deadline.
-constexpr Duration kAwaitClaimsFor = std::chrono::seconds(240);
+// For the claims of an uninstalled release, which last as long as its pods, and for cert-manager.
+// Below the Job's own deadline.
+constexpr Duration kAwaitFor = std::chrono::seconds(240);
 
 kube::Call NextCall() { return {.deadline = BootClock().Now() + kCallTimeout}; }
 
@@ -143,31 +144,52 @@ Json Difference(const Json& live, const Json& wanted) {
   return patch;
 }
 
+absl::Status Reconcile(kube::Client* client, const Release& release, const SecretSpec& spec,
+                       std::map<std::string, Json>* secrets, std::ostream& out) {
+  Json& live = (*secrets)[spec.name];
+  if (release.renews) {
+    MAINSTAY_RETURN_IF_ERROR(CheckOwner(release, spec, live));
+    // The agents report a user's missing Secret. A failed run would make Argo CD call the whole release degraded.
+    if (live.is_null() && !spec.certificate) return absl::OkStatus();
+    if (live.is_null())
+      return absl::NotFoundError(
+          absl::StrCat("the Secret ", spec.name, " does not exist; upgrade or sync the release"));
+  }
+  const Json& issuer = (*secrets)[spec.certificate ? spec.certificate->issuer_secret : spec.ca_from];
+  MAINSTAY_ASSIGN_OR_RETURN(const Json wanted,
+                            WantedSecret(release, spec, live, issuer, UnixMillis() / 1000));
+  const char* done = "unchanged";
+  if (wanted != live) {
+    const kube::Resource where = SecretAt(release, spec.name);
+    kube::Result written =
+        live.is_null() ? client->CreateByName(where, wanted, NextCall())
+                       : client->Patch(where, kube::PatchType::kMerge, Difference(live, wanted), NextCall());
+    if (!written.object) return Failure(written.error);
+    done = live.is_null() ? "created" : "updated";
+    live = *std::move(written.object);
+  }
+  out << "secret/" << spec.name << " " << done << "\n";
+  return absl::OkStatus();
+}
+
 absl::Status Pass(kube::Client* client, const Release& release, std::ostream& out) {
   std::map<std::string, Json> secrets;
   for (const SecretSpec& spec : release.secrets) {
     MAINSTAY_ASSIGN_OR_RETURN(secrets[spec.name], Find(client, SecretAt(release, spec.name)));
-    MAINSTAY_RETURN_IF_ERROR(CheckOwner(release, spec, secrets[spec.name]));
+    if (!release.renews) MAINSTAY_RETURN_IF_ERROR(CheckOwner(release, spec, secrets[spec.name]));
+    if (spec.ca_from.empty() || secrets.contains(spec.ca_from)) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(secrets[spec.ca_from], Find(client, SecretAt(release, spec.ca_from)));
+    if (release.awaits_ca && secrets[spec.ca_from].is_null())
+      return absl::AbortedError(absl::StrCat("cert-manager has not issued the Secret ", spec.ca_from,
+                                             "; `kubectl describe certificate` says why"));
   }
   if (release.upgrade) MAINSTAY_RETURN_IF_ERROR(Prepare(client, release, *release.upgrade, secrets, out));
+  absl::Status status;
   for (const SecretSpec& spec : release.secrets) {
-    Json& live = secrets[spec.name];
-    const Json& issuer = secrets[spec.certificate ? spec.certificate->issuer_secret : ""];
-    MAINSTAY_ASSIGN_OR_RETURN(const Json wanted,
-                              WantedSecret(release, spec, live, issuer, UnixMillis() / 1000));
-    const char* done = "unchanged";
-    if (wanted != live) {
-      const kube::Resource where = SecretAt(release, spec.name);
-      kube::Result written = live.is_null() ? client->CreateByName(where, wanted, NextCall())
-                                            : client->Patch(where, kube::PatchType::kMerge,
-                                                            Difference(live, wanted), NextCall());
-      if (!written.object) return Failure(written.error);
-      done = live.is_null() ? "created" : "updated";
-      live = *std::move(written.object);
-    }
-    out << "secret/" << spec.name << " " << done << "\n";
+    // One application's Secret must not keep the certificates from being renewed.
+    if (status.ok() || release.renews) status.Update(Reconcile(client, release, spec, &secrets, out));
   }
-  return absl::OkStatus();
+  return status;
 }
 
 absl::Status RunUntilDone(std::ostream& out, std::ostream& err) {
@@ -194,7 +216,7 @@ absl::Status RunUntilDone(std::ostream& out, std::ostream& err) {
   for (;;) {
     absl::Status status = Pass(client.get(), release, out);
     if (!absl::IsUnavailable(status) && !absl::IsAborted(status)) return status;
-    if (BootClock().Now() - began >= (absl::IsAborted(status) ? kAwaitClaimsFor : kRetryFor)) return status;
+    if (BootClock().Now() - began >= (absl::IsAborted(status) ? kAwaitFor : kRetryFor)) return status;
     err << "trying again: " << status.message() << "\n";
     std::this_thread::sleep_for(backoff.NextJitteredDelay());
   }

@@ -1,6 +1,7 @@
 // `mainstay __secrets`, which a chart's Job runs: as a hook, before anything else of the release is applied. It
 // first looks at everything and may refuse; then it creates the Secrets that are missing and completes the
 // others. Several may run at once: every write is conditional, and whoever loses begins again.
+// The chart's CronJob runs it too, only to renew certificates.
 //
 // Rights, all by name: get, create and patch of the Secrets; get of what Installed has (upgrade_check.h).
 #ifndef MAINSTAY_AGENT_SECRETS_JOB_JOB_H_

@@ -44,6 +44,8 @@ absl::StatusOr<SecretSpec> ParseSecret(const JsonView& view) {
   MAINSTAY_ASSIGN_OR_RETURN(out.values, ParseTexts(view, "values"));
   MAINSTAY_ASSIGN_OR_RETURN(out.derived, ParseTexts(view, "derived"));
   MAINSTAY_ASSIGN_OR_RETURN(out.uri, view.StringOr("uri", kMaxBytes, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.ca_from, view.StringOr("caFrom", kMaxName, ""));
+  MAINSTAY_ASSIGN_OR_RETURN(out.bundle, view.BoolOr("bundle", false));
   if (view.Has("random")) {
     MAINSTAY_ASSIGN_OR_RETURN(const JsonView random, view.Object("random"));
     MAINSTAY_ASSIGN_OR_RETURN(out.random_key, random.String("key", kMaxName));
@@ -109,7 +111,10 @@ absl::StatusOr<Release> ParseRelease(absl::string_view text) {
   if (view.Has("image")) {
     MAINSTAY_ASSIGN_OR_RETURN(out.annotations["mainstay.io/agent-image"], view.String("image", kMaxBytes));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> secrets, view.Array("secrets", kMaxItems));
+  out.renews = view.Has("renew");
+  MAINSTAY_ASSIGN_OR_RETURN(out.awaits_ca, view.BoolOr("awaitsCa", false));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<JsonView> secrets,
+                            view.Array(out.renews ? "renew" : "secrets", kMaxItems));
   for (const JsonView& one : secrets) {
     MAINSTAY_ASSIGN_OR_RETURN(SecretSpec secret, ParseSecret(one));
     out.secrets.push_back(std::move(secret));

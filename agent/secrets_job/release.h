@@ -37,6 +37,8 @@ struct SecretSpec {
   Texts derived;                          // {password} likewise, encoded only in a text with ://; and {uri}
   std::vector<std::string> pgpass_roles;  // each gets a line in the key `pgpass` once
   std::optional<CertificateSpec> certificate;
+  std::string ca_from;  // the Secret whose ca.crt is copied: an earlier one, or somebody else's
+  bool bundle = false;  // instead, ca.crt has the old and the new CA for a day after ca_from has changed
 };
 
 // The values of a chart that upgrades data in place. A version is 0 where they do not tell it.
@@ -69,6 +71,8 @@ struct Release {
   Texts annotations;  // likewise
   std::vector<SecretSpec> secrets;
   std::optional<Upgrade> upgrade;
+  bool renews = false;     // the CronJob: it creates nothing, and changes only certificates
+  bool awaits_ca = false;  // the Secret of ca_from is about to be issued
 };
 
 // InvalidArgument names the field.

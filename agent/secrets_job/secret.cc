@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -20,6 +21,11 @@ namespace {
 
 constexpr char kNamesAnnotation[] = "mainstay.io/names";  // a hash of what the certificate was issued for
 constexpr char kDerivedAnnotation[] = "mainstay.io/derived-keys";
+constexpr char kCaSourceAnnotation[] = "mainstay.io/ca-from";
+constexpr char kRenewAnnotation[] = "mainstay.io/renew-at";  // seconds since 1970
+// Far more than a kubelet needs to update a pod's files, and less than the CronJob's shortest interval.
+constexpr int64_t kRotationStepSeconds = 3000;
+constexpr int64_t kBundleSeconds = 86400;
 // By these, Argo CD and `kubectl apply --prune` know what they applied, and delete it once no chart renders it.
 constexpr const char* kTrackingLabels[] = {"app.kubernetes.io/instance", "argocd.argoproj.io/instance",
                                            "applyset.kubernetes.io/part-of"};
@@ -124,10 +130,105 @@ absl::Status PutCertificate(const CertificateSpec& spec, const Json& issuer, int
     }
     MAINSTAY_ASSIGN_OR_RETURN(pair, certs::IssueForNames(authority, spec.subject, spec.dns, spec.days, now));
     PutData(secret, "ca.crt", authority.cert);
+    for (const char* key : {"next.crt", "next.key", "former-ca.crt"}) MapAt(secret, "data").erase(key);
   }
   PutData(secret, "tls.crt", pair.cert);
   PutData(secret, "tls.key", pair.key);
   return absl::OkStatus();
+}
+
+// One step of the three in secret.h.
+absl::Status RotateAuthority(CertificateSpec spec, int64_t now, Json* secret) {
+  std::string trusted = Data(*secret, "ca.crt");
+  Json& data = MapAt(secret, "data");
+  if (data.contains("former-ca.crt")) {
+    PutData(secret, "ca.crt", absl::StrReplaceAll(trusted, {{Data(*secret, "former-ca.crt"), ""}}));
+    data.erase("former-ca.crt");
+    return absl::OkStatus();
+  }
+  if (data.contains("next.key") && !certs::FindIssuer(trusted, Data(*secret, "next.crt")).empty()) {
+    PutData(secret, "former-ca.crt", certs::FindIssuer(trusted, Data(*secret, "tls.crt")));
+    PutData(secret, "tls.crt", Data(*secret, "next.crt"));
+    PutData(secret, "tls.key", Data(*secret, "next.key"));
+    data.erase("next.crt");
+    data.erase("next.key");
+  } else {
+    // Some verifiers try only the first CA of a name, which has at most 64 characters.
+    spec.issuer_name = absl::StrCat(spec.issuer_name.substr(0, 50), " ", now);
+    Json next;
+    MAINSTAY_RETURN_IF_ERROR(PutCertificate(spec, Json(), now, &next));
+    if (!absl::EndsWith(trusted, "\n")) trusted += '\n';
+    PutData(secret, "ca.crt", trusted + Data(next, "ca.crt"));
+    PutData(secret, "next.crt", Data(next, "tls.crt"));
+    PutData(secret, "next.key", Data(next, "tls.key"));
+  }
+  (*secret)["metadata"]["annotations"][kRenewAnnotation] = absl::StrCat(now + kRotationStepSeconds);
+  return absl::OkStatus();
+}
+
+// Somebody may have put a certificate of another issuer into the release's Secret.
+bool IsOwnCertificate(const CertificateSpec& spec, const Json& secret) {
+  const std::string cert = Data(secret, "tls.crt");
+  const std::string issuer = certs::FindIssuer(spec.dns.empty() ? cert : Data(secret, "ca.crt"), cert);
+  // The rest of the name has the namespace, which differs in a restored copy.
+  const std::string first_word = spec.issuer_name.substr(0, spec.issuer_name.find(' '));
+  return !issuer.empty() && absl::StartsWith(certs::ReadNames(issuer).common_name, first_word);
+}
+
+absl::Status RenewIfDue(const CertificateSpec& spec, const Json& issuer, int64_t now, Json* secret) {
+  if (!IsOwnCertificate(spec, *secret)) return absl::OkStatus();
+  const certs::KeyPair pair{Data(*secret, "tls.crt"), Data(*secret, "tls.key")};
+  MAINSTAY_ASSIGN_OR_RETURN(const certs::CertificateFacts facts, certs::Inspect(pair.cert));
+  int64_t due = 0;
+  if (!absl::SimpleAtoi(Annotation(*secret, kRenewAnnotation), &due))
+    due = facts.until - (facts.until - facts.from) / 3;
+  const bool expired = now >= facts.until;
+  if (now < due && !expired) return absl::OkStatus();
+  (*secret)["metadata"]["annotations"].erase(kRenewAnnotation);
+  if (spec.dns.empty()) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string extended, certs::ExtendAuthority(pair, spec.days, now));
+    PutData(secret, "tls.crt", extended);
+    return absl::OkStatus();
+  }
+  // An expired certificate leaves no trust to preserve.
+  if (spec.issuer_secret.empty() && !expired) return RotateAuthority(spec, now, secret);
+  return PutCertificate(spec, issuer, now, secret);
+}
+
+// In the rolling update to another Secret, old and new pods must trust each other.
+void PutBundle(const std::string& source, const std::string& ca, int64_t now, Json* secret) {
+  const std::string known = Data(*secret, "source-ca.crt");
+  std::string former = Data(*secret, "former-ca.crt");
+  Json& annotations = (*secret)["metadata"]["annotations"];
+  int64_t until = 0;
+  if (Data(*secret, "source") != source && !known.empty() && known != ca) {
+    if (!absl::StrContains(former, known)) absl::StrAppend(&former, "\n", known);
+    annotations[kRenewAnnotation] = absl::StrCat(now + kBundleSeconds);
+  } else if (!absl::SimpleAtoi(Annotation(*secret, kRenewAnnotation), &until) || now >= until) {
+    former.clear();
+    annotations.erase(kRenewAnnotation);
+  }
+  PutData(secret, "source", source);
+  PutData(secret, "source-ca.crt", ca);
+  for (const char* key : {"ca.crt", "former-ca.crt"}) MapAt(secret, "data").erase(key);
+  if (former.empty()) return;
+  PutData(secret, "former-ca.crt", former);
+  PutData(secret, "ca.crt", ca + former);
+}
+
+// The primary may serve the former Secret's certificate until the end of that update, so clients need both CAs too.
+void PutClientsCa(const std::string& source, std::string ca, int64_t now, Json* secret) {
+  const std::string trusted = Data(*secret, "ca.crt");
+  Json& annotations = (*secret)["metadata"]["annotations"];
+  if (Annotation(*secret, kCaSourceAnnotation) != source && !trusted.empty() && trusted != ca)
+    annotations[kRenewAnnotation] = absl::StrCat(now + kBundleSeconds);
+  annotations[kCaSourceAnnotation] = source;
+  int64_t until = 0;
+  if (absl::SimpleAtoi(Annotation(*secret, kRenewAnnotation), &until) && now < until)
+    ca = absl::StrContains(trusted, ca) ? trusted : absl::StrCat(ca, "\n", trusted);
+  else
+    annotations.erase(kRenewAnnotation);
+  PutData(secret, "ca.crt", ca);
 }
 
 }  // namespace
@@ -165,12 +266,22 @@ absl::StatusOr<Json> WantedSecret(const Release& release, const SecretSpec& spec
     secret["metadata"] = {{"name", spec.name}, {"namespace", release.ns}};
   }
   PutMetadata(release, spec, &secret);
-  DropFormerKeys(spec, &secret);
+  if (!release.renews) DropFormerKeys(spec, &secret);
   for (const auto& [key, text] : spec.values) PutData(&secret, key, text);
   if (!spec.random_key.empty()) PutPassword(spec, &secret);
   PutPgpass(spec.pgpass_roles, &secret);
-  if (spec.certificate && !CertificateIsCurrent(spec, *spec.certificate, live, issuer)) {
-    if (const absl::Status made = PutCertificate(*spec.certificate, issuer, now, &secret); !made.ok()) {
+  const bool immutable = secret.value("immutable", Json()) == Json(true);
+  if (const std::string ca = Data(issuer, "ca.crt"); !spec.ca_from.empty() && !ca.empty() && !immutable) {
+    if (spec.bundle)
+      PutBundle(spec.ca_from, ca, now, &secret);
+    else
+      PutClientsCa(spec.ca_from, ca, now, &secret);
+  }
+  if (spec.certificate) {
+    const absl::Status made = CertificateIsCurrent(spec, *spec.certificate, live, issuer)
+                                  ? RenewIfDue(*spec.certificate, issuer, now, &secret)
+                                  : PutCertificate(*spec.certificate, issuer, now, &secret);
+    if (!made.ok()) {
       return absl::FailedPreconditionError(
           absl::StrCat("no certificate for the Secret ", spec.name, ": ", made.message()));
     }

@@ -81,6 +81,8 @@ tls:
   existingSecret: ""
   # -- Days that generated certificates are valid.
   days: 3650
+  # -- A CronJob renews them when a third of that is left. People must then fetch theirs again.
+  renew: true
   # -- Certificates that the chart creates for people, by name: viewer, operator or admin. Each is a Secret <name of the
   # coordinator>-<name>.
   people: {admin: admin}

@@ -95,7 +95,8 @@ http:
   existingSecret: ""
   # -- Key of the password in existingSecret.
   existingSecretKey: password
-  # -- TLS on the HTTP port, too: passwords are then accepted only over TLS, and a client certificate with the agents' name, signed by their
+  # -- The HTTP port serves the agents' certificate instead of the servers'.
+  # Passwords are then accepted only over TLS, and a client certificate with the agents' name, signed by their
   # CA, may make changes. Reads still work over plain HTTP, so probes and scrapes are not affected.
   tls: false
   # -- Addresses (192.0.2.7) and networks (10.0.0.0/8) from which changes are accepted. Empty: anywhere.
@@ -203,6 +204,8 @@ tokenExpirationSeconds: 7200
 podMonitor:
   # -- Create a PodMonitor (Prometheus operator).
   enabled: false
+  # -- Scrape by TLS, and verify the certificate. Set it once no pod has an agent older than 0.3.
+  tls: false
   # -- Labels by which Prometheus finds it.
   labels: {}
   # -- Interval between scrapes.

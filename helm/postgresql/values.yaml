@@ -47,7 +47,7 @@ postgresql:
   # -- Lines of pg_hba.conf between Mainstay's own and the closing `host all all all scram-sha-256`.
   hba: []
   # -- Roles that the primary creates and maintains, by name. Nothing is ever dropped. Each: options (any of superuser, createdb,
-  # createrole, replication, nologin, noinherit), memberOf, connectionLimit, existingSecret, existingSecretKey (password), password: false
+  # createrole, replication, nologin, noinherit), memberOf, connectionLimit, validUntil, existingSecret, existingSecretKey (password), password: false
   # to set none. Without existingSecret a password is generated into the Secret <cluster>-user-<name>, or into secretName; secretKeys adds
   # keys to it, made of the others: {DATABASE_URL: "{uri}", postgres-password: "{password}"}.
   users: {}
@@ -79,12 +79,12 @@ postgresql:
   slotWalCap: 4GB
   # -- Limit of clones and base backups in bytes per second, with a unit; 0: none.
   cloneRate: "0"
-  # -- Secret with tls.crt and tls.key (and ca.crt, if clients have certificates) for TLS of the clients' connections.
+  # -- The former name of tls.existingSecret.
   serverTlsSecret: ""
   serverTls:
-    # -- Instead, generate a certificate for the Services' names into the Secret <cluster>-server-tls. Its key ca.crt is what clients trust.
+    # -- true: as tls.enabled=true. false switches nothing off.
     generate: false
-    # -- More names or IPv4 addresses for it, such as a load balancer's. A change restarts the pods, and keeps the CA.
+    # -- With generate: as tls.names.
     names: []
   # -- Environment of the server and of the scripts. Variables of libpq, such as PGHOST and PGPASSWORD, do not reach them.
   env: []
@@ -416,6 +416,29 @@ alerts:
   rules: {}
   # -- Label matchers such as job="databases". The rules then cover all clusters of this engine whose targets match, not only this release.
   selector: ""
+
+# The servers' certificate. The members use it with each other, and clients are offered it; each user's Secret has its CA as ca.crt.
+tls:
+  # -- null: true, unless postgresql.parameters set up TLS, postgresql.hba has hostnossl lines, or neither the Job nor Helm generates certificates.
+  enabled: null
+  # -- Refuse plain text.
+  required: false
+  # -- Secret with tls.crt, tls.key and ca.crt, valid for server and client authentication. Empty: generated into <cluster>-server-tls.
+  existingSecret: ""
+  # -- Names or IPv4 addresses beside those of the Services and pods, such as a load balancer's. A change keeps the CA, and restarts no pod.
+  names: []
+  # -- Days that a generated one is valid.
+  days: 3650
+  # -- A CronJob renews generated certificates, the agents' too, when a third of their life is left.
+  renew: true
+  certManager:
+    # -- Let cert-manager issue it.
+    enabled: false
+    # -- {name, kind, group} of an issuer that signs private names and fills in ca.crt.
+    issuerRef: {}
+    # -- Lifetime, and how long before expiry it is renewed.
+    duration: 2160h
+    renewBefore: 720h
 
 # -- Agent, shim, election, TLS among the agents, permissions, monitoring: see charts/mainstay/values.yaml.
 mainstay: {}

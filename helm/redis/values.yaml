@@ -72,9 +72,9 @@ redis:
   # -- Environment of the server's container, and ConfigMaps and Secrets with more of it: [{secretRef: {name: keys}}].
   env: []
   envFrom: []
-  # A second port of the server, for clients by TLS, in the Services as well. The members use it too, unless clientCertificates is set.
+  # A second port of the server, for TLS with the certificate of `tls`. A NodePort or LoadBalancer Service has it only with tls.enabled=true.
   tls:
-    # -- Secret with tls.crt, tls.key and ca.crt, such as cert-manager's. Empty: no TLS.
+    # -- The former name of tls.existingSecret.
     existingSecret: ""
     # -- Its number.
     port: 6380
@@ -91,7 +91,7 @@ sentinel:
   names: [mymaster]
   # -- Connections that each member takes. 0: the agent's default, 10000. For more, also raise mainstay.resources.limits.memory.
   maxClients: 0
-  # -- Tell clients redis.tls.port instead of 6379. This port itself has no TLS.
+  # -- Tell all clients redis.tls.port instead of 6379, and not only those that ask by TLS.
   announceTlsPort: false
   # -- Secret with the accepted passwords, one per line. Empty: no password.
   existingSecret: ""
@@ -400,6 +400,29 @@ alerts:
   rules: {}
   # -- Label matchers such as job="databases". The rules then cover all clusters of this engine whose targets match, not only this release.
   selector: ""
+
+# The servers' certificate. The members use it with each other, and clients are offered it; each user's Secret has its CA as ca.crt.
+tls:
+  # -- null: true, unless redis.parameters set up TLS, its port is taken, or neither the Job nor Helm generates certificates.
+  enabled: null
+  # -- Refuse plain text. All ports of the Services then lead to redis.tls.port, and `uri` in the users' Secrets begins with rediss.
+  required: false
+  # -- Secret with tls.crt, tls.key and ca.crt, valid for server and client authentication. Empty: generated into <cluster>-server-tls.
+  existingSecret: ""
+  # -- Names or IPv4 addresses beside those of the Services and pods, such as a load balancer's. A change keeps the CA, and restarts no pod.
+  names: []
+  # -- Days that a generated one is valid.
+  days: 3650
+  # -- A CronJob renews generated certificates, the agents' too, when a third of their life is left.
+  renew: true
+  certManager:
+    # -- Let cert-manager issue it.
+    enabled: false
+    # -- {name, kind, group} of an issuer that signs private names and fills in ca.crt.
+    issuerRef: {}
+    # -- Lifetime, and how long before expiry it is renewed.
+    duration: 2160h
+    renewBefore: 720h
 
 # -- Agent, shim, election, TLS among the agents, permissions, monitoring: see charts/mainstay/values.yaml. Redis answers a write before any replica
 # has it: any durability other than async is refused.

@@ -287,8 +287,12 @@ absl::StatusOr<KeyPair> MakeNamedAuthority(const std::string& subject, int days,
 
 absl::StatusOr<KeyPair> IssueForNames(const KeyPair& authority, const std::string& subject,
                                       const std::vector<std::string>& dns, int days, int64_t now) {
+  std::vector<std::string> names;
   for (const std::string& name : dns) {
     if (!IsHostName(name)) return absl::InvalidArgumentError(absl::StrCat(name, " is not a host's name"));
+    // libpq before 15 looks for an address among the DNS names.
+    names.push_back("DNS:" + name);
+    if (IsAddress(name)) names.push_back("IP:" + name);
   }
   const auto issuer = ReadCertificate(authority.cert);
   const auto signs = ReadKey(authority.key);
@@ -303,10 +307,40 @@ absl::StatusOr<KeyPair> IssueForNames(const KeyPair& authority, const std::strin
   MAINSTAY_ASSIGN_OR_RETURN(const Key own, ReadKey(out.key));
   MAINSTAY_ASSIGN_OR_RETURN(const Certificate cert,
                             Blank(subject, own.get(), now - kSkew, now + days * kDay));
-  MAINSTAY_RETURN_IF_ERROR(
-      MakeLeaf(cert.get(), issuer->get(), true, absl::StrCat("DNS:", absl::StrJoin(dns, ",DNS:"))));
+  MAINSTAY_RETURN_IF_ERROR(MakeLeaf(cert.get(), issuer->get(), true, absl::StrJoin(names, ",")));
   MAINSTAY_ASSIGN_OR_RETURN(out.cert, Signed(cert.get(), signs->get()));
   return out;
+}
+
+absl::StatusOr<std::string> ExtendAuthority(const KeyPair& authority, int days, int64_t now) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Certificate former, ReadCertificate(authority.cert));
+  MAINSTAY_ASSIGN_OR_RETURN(const Key key, ReadKey(authority.key));
+  if (X509_verify(former.get(), key.get()) != 1) {
+    ERR_clear_error();
+    return absl::FailedPreconditionError("the CA was not signed with its own key");
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const Certificate cert, Blank("CA", key.get(), now - kSkew, now + days * kDay));
+  const X509_NAME* const name = X509_get_subject_name(former.get());
+  bool copied = X509_set_subject_name(cert.get(), name) == 1 && X509_set_issuer_name(cert.get(), name) == 1;
+  for (int i = 0; i < X509_get_ext_count(former.get()); ++i)
+    copied = copied && X509_add_ext(cert.get(), X509_get_ext(former.get(), i), -1) == 1;
+  if (!copied) return Failed("a new certificate");
+  return Signed(cert.get(), key.get());
+}
+
+std::string FindIssuer(const std::string& bundle, const std::string& cert) {
+  constexpr char kBegin[] = "-----BEGIN CERTIFICATE-----";
+  const auto leaf = ReadCertificate(cert);
+  for (size_t at = bundle.find(kBegin); leaf.ok() && at != std::string::npos;) {
+    const size_t next = bundle.find(kBegin, at + 1);
+    std::string text = bundle.substr(at, next - at);
+    const auto issuer = ReadCertificate(text);
+    const bool signs = issuer.ok() && X509_verify(leaf->get(), X509_get0_pubkey(issuer->get())) == 1;
+    ERR_clear_error();
+    if (signs) return text;
+    at = next;
+  }
+  return "";
 }
 
 rpc::CertificateNames ReadNames(const std::string& cert) {

@@ -71,6 +71,10 @@ absl::StatusOr<KeyPair> MakeNamedAuthority(const std::string& subject, int days,
 // For a server and a client alike.
 absl::StatusOr<KeyPair> IssueForNames(const KeyPair& authority, const std::string& subject,
                                       const std::vector<std::string>& dns, int days, int64_t now);
+// A self-signed CA's certificate with new dates. It has the same key and name, so either verifies what the other does.
+absl::StatusOr<std::string> ExtendAuthority(const KeyPair& authority, int days, int64_t now);
+// The part of `bundle` with the certificate that signed `cert`; "": none did.
+std::string FindIssuer(const std::string& bundle, const std::string& cert);
 
 absl::StatusOr<std::string> NewKey();
 // Reads the first certificate in the PEM text.

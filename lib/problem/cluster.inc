@@ -83,7 +83,7 @@ MAINSTAY_PROBLEM(kVolumeGrowth, "member.volume-growth", kDisk, kWarning, kPeriod
     "Check its claim, its storage class and the limit in `volumes`.")
 MAINSTAY_PROBLEM(kCertificateExpiry, "member.certificate-expiry", kCertificate, kWarning, kPeriodic,
     "A certificate expires soon, or has expired",
-    "Renew it.")
+    "Renew it. If a chart generated it, see why the CronJob CLUSTER-renew fails.")
 MAINSTAY_PROBLEM(kAuditDrops, "member.audit-drops", kAudit, kWarning, kPeriodic,
     "Audit records were dropped",
     "Check the audit log's destination.")

@@ -1,7 +1,9 @@
 """Cases in which people change the release: upgrades, scaling, uninstall and reinstall on the kept volumes."""
 import base64
+import functools
 import json
 import os
+import re
 import signal
 import socket
 import ssl
@@ -139,11 +141,17 @@ def scale(w, m):
     m.healing_from()
 
 
+@functools.cache
+def _authority(w):
+    """One for all renewals, since the members verify each other by it."""
+    return Authority(os.path.join(w.bed.layout.dir, "pki"), "clients")
+
+
 def certificate(w, secret, days=1):
     """Makes a Secret with a certificate for the primary's Service. Its name there, and a context that trusts it."""
     name = f"{w.release}.{NAMESPACE}.svc"
-    folder = os.path.join(w.bed.layout.dir, "pki")
-    authority = Authority(folder, "clients")
+    authority = _authority(w)
+    folder = authority.folder
     files = authority.issue(folder, "server", name, days)
     path = os.path.join(folder, "secret.json")
     with open(path, "w", encoding="utf-8") as f:
@@ -169,7 +177,7 @@ def tls(w, m):
     for days in (0, 1):  # the kubelet needs up to 90 s for a changed Secret, and the agent a minute more
         certificate(w, "clients-tls", days)
         w.wait("status warns of an expired certificate, and only of that",
-               lambda expired=not days: ("own certificate expires" in str(w.status(w.primary()).get("warnings"))) == expired, 240, 1)
+               lambda expired=not days: bool(re.search("own certificate expires|has expired", str(w.status(w.primary()).get("warnings")))) == expired, 240, 1)
 
 
 def password(w, m):

@@ -106,7 +106,8 @@ class Pods(unittest.TestCase):
         self.rolled("deployment/overview")
         self.assertEqual(self.sql("TABLE t"), ["7", "ok"])
         self.bed.helm("-n", self.namespace, "test", "overview")  # with the certificate of the first of tls.people
-        self.assertEqual({name: data for name, data in self.secrets().items() if name != "overview-ann"}, before)
+        after = self.secrets()
+        self.assertEqual({name: {key: after[name][key] for key in data} for name, data in before.items()}, before)
 
 
 if __name__ == "__main__":

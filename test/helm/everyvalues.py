@@ -115,7 +115,7 @@ class EveryValues:
                 with_token = [v["name"] for v in spec["volumes"] for s in v.get("projected", {}).get("sources", []) if "serviceAccountToken" in s]
                 mounting = [c["name"] for c in containers(spec) for m in c.get("volumeMounts", []) if m["name"] in with_token]
                 self.assertEqual(set(mounting), set() if owner.endswith("-test") else {"drill"} if owner.endswith("-drill") else
-                                 {"secrets"} if "-secrets-" in owner else {"mainstay"})
+                                 {"secrets"} if "-secrets-" in owner or owner.endswith("-renew") else {"mainstay"})
 
     def test_no_secret_in_arguments_and_environment(self):
         for objects in self.rendered("--set", "mainstay.secretsJob=false"):
@@ -144,8 +144,9 @@ class EveryValues:
                 expected += [([""], ["pods"], [f"{cluster}-{i}" for i in range(9)], ["get", "patch"])]
                 expected += [([""], ["services"], [service["metadata"]["name"]], ["get", "patch"]) for service in objects
                              if service["kind"] == "Service" and service["metadata"].get("labels", {}).get("mainstay.io/service") == "primary"]
-            if files := copied_secrets(objects):
-                expected += [([""], ["secrets"], sorted({file["secret"] for file in files}), ["get"])]
+            for kind in ("secret", "configMap"):
+                if names := {file[kind] for file in copied_secrets(objects) if kind in file}:
+                    expected += [([""], [f"{kind.lower()}s"], sorted(names), ["get"])]
             expected += [([""], ["events"], None, ["create"])]
             self.assertEqual([(r["apiGroups"], r["resources"], r.get("resourceNames"), r["verbs"]) for r in rules], expected)
             subject = find(objects, "RoleBinding")["subjects"]
@@ -171,7 +172,7 @@ class EveryValues:
                 # Kubernetes before 1.33 does not look for names in init containers, which sidecars are.
                 spec = workload["spec"]["template"]["spec"]
                 ports = [p["name"] for c in spec["containers"] for p in c.get("ports", [])]
-                ports += [p["containerPort"] for c in spec["initContainers"] for p in c.get("ports", [])]
+                ports += [p["containerPort"] for c in containers(spec) for p in c.get("ports", [])]
                 for port in service["spec"]["ports"]:
                     self.assertIn(port["targetPort"], ports)
 

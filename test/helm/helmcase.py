@@ -53,6 +53,10 @@ def of_the_job(o):
     return (o["metadata"].get("labels") or {}).get("app.kubernetes.io/component") == "secrets"
 
 
+def of_the_renewal(o):
+    return (o["metadata"].get("labels") or {}).get("app.kubernetes.io/component") == "renewal"
+
+
 def skip(reason):
     print("skipped:", reason)
     raise SystemExit(layout.EXIT_CANNOT)
@@ -97,9 +101,9 @@ class Helm:
         return done
 
     def template(self, *args, release="pg", namespace="db", chart=CHART, job=False):
-        """The objects, in order; only with `job` also the Job of the Secrets and its rights. Helm's own refusals are AssertionErrors."""
+        """The objects, in order; only with `job` also the Job and the CronJob of the Secrets. Helm's own refusals are AssertionErrors."""
         text = self.run("template", release, chart, "--namespace", namespace, *args).stdout
-        return [o for o in load_all(text) if job or not of_the_job(o)]
+        return [o for o in load_all(text) if job or not (of_the_job(o) or of_the_renewal(o))]
 
     def secrets(self, *args, chart=CHART, **more):
         """The objects, with the Secrets as Helm generates them. test_gitops.py checks that the Job's are alike."""

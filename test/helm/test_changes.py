@@ -30,7 +30,7 @@ def mounted_secrets(spec: Any) -> dict[str, tuple[str, str | None]]:
             if "secret" in volume:
                 out[path] = (volume["secret"]["secretName"], None)
             for secret in (s["secret"] for s in volume.get("projected", {}).get("sources", []) if "secret" in s):
-                out.update({f"{path}/{item['path']}": (secret["name"], item["key"]) for item in secret["items"]})
+                out.update({f"{path}/{item['path']}": (secret["name"], item["key"]) for item in secret.get("items", [])})
     return out
 
 
@@ -41,6 +41,11 @@ class Rendered(Case):
                 before, after = (self.helm.template(*sets(values), chart=chart) for values in ({}, change))
                 self.assertEqual(find(before, "StatefulSet"), find(after, "StatefulSet"))
                 self.assertIn({"apiGroups": [""], "resources": ["secrets"], "resourceNames": secrets, "verbs": ["get"]}, find(after, "Role")["rules"])
+
+    def test_a_user_of_http_and_own_queries_restart_nothing(self) -> None:
+        before, after = (self.helm.template(*sets(values)) for values in ({}, {"mainstay.http.user": "admin", "mainstay.metrics.existingQueries": "mine"}))
+        self.assertEqual(find(before, "StatefulSet"), find(after, "StatefulSet"))
+        self.assertIn({"apiGroups": [""], "resources": ["configmaps"], "resourceNames": ["mine"], "verbs": ["get"]}, find(after, "Role")["rules"])
 
     def test_another_secret_with_the_storages_ca_restarts_the_agents(self) -> None:
         before, after = (self.helm.template(*sets({**BACKUP, "backup.caKey": "ca.crt", "backup.existingSecret": name})) for name in ("old", "new"))

@@ -46,7 +46,7 @@ class Flux(Releases):
                 done = self.apply(chart, {"mainstay.image.repository": "example.org/agent"}, more=(*values, "-o", "json"))
                 manifest = load_all(json.loads(done.stdout)["manifest"])
                 self.assertEqual(self.drifted(manifest, []), [])
-                writable = [o for o in manifest for rule in find(manifest, "Role")["rules"]
+                writable = [o for o in manifest for rule in find(manifest, "Role", "pg")["rules"]
                             if plural(o) in rule["resources"] and o["metadata"]["name"] in rule["resourceNames"]]
                 self.assertEqual(writable, [] if chart == RABBITMQ else [find(manifest, "Service", "pg")])
                 for service in writable:

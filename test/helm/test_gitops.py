@@ -40,7 +40,7 @@ class Rendered(Case):
         objects = [o for o in self.helm.template(*values(CHART), job=True) if of_the_job(o) and o["kind"] != "ConfigMap"]
         self.assertEqual(sorted(o["kind"] for o in objects), ["Job", "Job", "NetworkPolicy", "Role", "RoleBinding", "ServiceAccount"])
         self.assertEqual([(r["resources"], r["resourceNames"], r["verbs"]) for r in find(objects, "Role")["rules"]], [
-            (["secrets"], ["pg-passwords", "pg-user-app", "pg-tls", "pg-http"], ["get", "create", "patch"]),
+            (["secrets"], ["pg-server-ca", "pg-server-tls", "pg-passwords", "pg-user-app", "pg-tls", "pg-http"], ["get", "create", "patch"]),
             (["statefulsets"], ["pg"], ["get"]), (["configmaps"], ["pg-config", "pg-mainstay"], ["get"]),
             (["persistentvolumeclaims"], [f"data-pg-{i}" for i in range(9)], ["get", "patch"])])
         for o in objects:
@@ -101,7 +101,7 @@ class Live(Releases):
         return {o["metadata"]["name"]: o for o in self.server.api.get(f"/{group}/namespaces/{self.namespace}/{plural}")["items"] if o.get("type") != "helm.sh/release.v1"}
 
     def data(self):
-        return {name: {key: base64.b64decode(text).decode() for key, text in o["data"].items()} for name, o in self.items("api/v1/secrets").items()}
+        return {name: {key: base64.b64decode(text).decode() for key, text in o.get("data", {}).items()} for name, o in self.items("api/v1/secrets").items()}
 
     def patch(self, name, change):
         self.server.api.patch(f"/api/v1/namespaces/{self.namespace}/secrets/{name}", change)

@@ -13,7 +13,7 @@ import unittest
 
 from helmcase import *  # noqa: F403
 from everyvalues import EveryValues, config_of
-from helmcase import CHART, REDIS, ROOT, agent_secret_files, by_name, containers, find, sets, yaml
+from helmcase import CHART, REDIS, ROOT, by_name, containers, find, sets, yaml
 
 
 class EveryRedisValues(EveryValues, Case):
@@ -53,7 +53,7 @@ class Redis(RedisCase):
         self.assertEqual(options["bin-dir"], config["redis"]["bin_dir"])
         agent = by_name(spec["initContainers"], "mainstay")
         shared = {m["name"] for m in agent["volumeMounts"]} & {m["name"] for m in database["volumeMounts"]}
-        self.assertEqual(shared, {"mainstay-run", "data", "socket"})
+        self.assertEqual(shared, {"mainstay-run", "data", "socket", "mainstay-server-tls"})
         # No password is mounted beside the server; whoever gets into the agent's own socket may command it.
         self.assertFalse({m["name"] for m in database["volumeMounts"]} & {"mainstay-admin", "users", "passwords", "password-secret"})
 
@@ -83,7 +83,8 @@ class Redis(RedisCase):
         self.assertEqual(self.acl(*values)[:2], ["user Old on passwords=/etc/mainstay/users/Old ~* &* +@all -@admin",
                                                  "user app on passwords=/etc/mainstay/users/app ~app:* +@all -@admin"])
         objects = self.objects(*values)
-        self.assertEqual(sorted(o["metadata"]["name"] for o in objects if o["kind"] == "Secret"), ["rd-replication", "rd-tls", "rd-user-app", "rd-user-default"])
+        self.assertEqual(sorted(o["metadata"]["name"] for o in objects if o["kind"] == "Secret"),
+                         ["rd-replication", "rd-server-ca", "rd-server-tls", "rd-server-trust", "rd-tls", "rd-user-app", "rd-user-default"])
         uri = base64.b64decode(find(objects, "Secret", "rd-user-app")["data"]["uri"]).decode()
         self.assertRegex(uri, r"^redis://app:[A-Za-z0-9]{32}@rd\.db\.svc:6379/0$")
         sources = by_name(find(objects, "StatefulSet")["spec"]["template"]["spec"]["volumes"], "users")["projected"]["sources"]
@@ -93,7 +94,7 @@ class Redis(RedisCase):
     def test_without_a_password(self):
         values = ["--set", "redis.users.default.password=false"]
         self.assertEqual(self.acl(*values), ["user default on nopass ~* &* +@all -@admin"])
-        self.assertEqual(config_of(self.objects(*values))["redis"]["parameters"], {"protected-mode": "no"})  # else it is for this machine alone
+        self.assertEqual(config_of(self.objects(*values))["redis"]["parameters"]["protected-mode"], "no")  # else it is for this machine alone
         self.assertFalse([v for v in self.pod(*values)["spec"]["volumes"] if v["name"] == "users"])
         self.assertEqual(self.acl("--set", "redis.users.default=null"), [])
         self.assertNotIn("protected-mode", config_of(self.objects())["redis"]["parameters"])
@@ -131,7 +132,7 @@ class Redis(RedisCase):
         self.assertIn("tcp-sentinel", [p["name"] for p in by_name(spec["initContainers"], "mainstay")["ports"]])
         self.assertEqual([c["name"] for c in containers(spec) if "sentinel" in [m["name"] for m in c["volumeMounts"]]], ["mainstay"])
         ports = [[p["port"] for p in rule["ports"]] for rule in find(objects, "NetworkPolicy", "rd")["spec"]["ingress"]]
-        self.assertEqual(ports, [[6379, 7400], [7400], [6379, 26379], [7401]])
+        self.assertEqual(ports, [[6379, 7400, 6380], [7400], [6379, 26379, 6380], [7401]])
 
     def test_newer_sentinel_settings_only_where_set(self):
         on = {"sentinel.enabled": True, "redis.tls.existingSecret": "cert"}
@@ -146,10 +147,10 @@ class Redis(RedisCase):
         self.assertEqual((parameters["tls-port"], parameters["tls-auth-clients"]), ("6380", "yes"))
         spec = find(objects, "StatefulSet")["spec"]["template"]["spec"]
         database = by_name(spec["containers"], "redis")
-        where = by_name(database["volumeMounts"], "redis-tls")["mountPath"]
+        where = by_name(database["volumeMounts"], "mainstay-server-tls")["mountPath"]
         self.assertEqual({parameters[f"tls-{f}-file"] for f in ("cert", "key", "ca-cert")}, {f"{where}/{f}" for f in ("tls.crt", "tls.key", "ca.crt")})
-        self.assertEqual(by_name(spec["volumes"], "redis-tls")["secret"]["secretName"], "cert")
-        self.assertEqual(agent_secret_files(spec, "cert"), [parameters["tls-cert-file"], parameters["tls-ca-cert-file"]], "never the key")
+        self.assertEqual(by_name(spec["volumes"], "mainstay-server-tls")["projected"]["sources"][0]["secret"]["name"], "cert")
+        self.assertIn(by_name(database["volumeMounts"], "mainstay-server-tls"), by_name(spec["initContainers"], "mainstay")["volumeMounts"], "its client certificate")
         for way in ("ingress", "egress"):
             rules = find(objects, "NetworkPolicy", "rd")["spec"][way]
             self.assertIn([6379, 7400, 6380], [[p["port"] for p in rule.get("ports", [])] for rule in rules], "between the members")
@@ -184,7 +185,7 @@ class Redis(RedisCase):
         config = config_of(self.objects(*sets({"redis.parameters.hz": 100000000, "redis.parameters.appendonly": True, "redis.parameters.save": "",
                                                "redis.parameters.rdbcompression": False, "redis.parameters.active-defrag-ignore-bytes": "100mb"})))
         self.assertEqual(config["redis"]["parameters"], {"hz": "100000000", "appendonly": "yes", "save": "", "rdbcompression": "no",
-                                                         "active-defrag-ignore-bytes": "100mb"})
+                                                         "active-defrag-ignore-bytes": "100mb", "tls-auth-clients": "no"})
 
     def test_the_article(self):
         """A RedisFailover: three members, requests, exporter, customConfig, a password of a Secret; no Sentinels run."""
@@ -278,7 +279,7 @@ class Refusals(RedisCase):
         self.refused({"persistence.emptyDir.size": "1Gi"}, "emptyDir")
 
     def test_a_tls_port_that_is_not_there(self):
-        self.refused({"sentinel.enabled": True, "sentinel.announceTlsPort": True}, "redis.tls.existingSecret")
+        self.refused({"sentinel.enabled": True, "sentinel.announceTlsPort": True, "tls.enabled": False}, "tls.enabled=true")
 
     def test_values_out_of_bounds(self):
         self.refused({"instances": 0}, "instances")

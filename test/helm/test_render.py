@@ -48,7 +48,7 @@ class Postgresql(Case):
         agent = spec["initContainers"][2]
         self.assertIn({"name": "MAINSTAY_POSTGRESQL_DATA_DIR", "value": options["data-dir"]}, agent["env"])  # also when the file is emptied
         shared = {m["name"] for m in agent["volumeMounts"]} & {m["name"] for m in database["volumeMounts"]}
-        self.assertEqual(shared, {"mainstay-run", "data", "socket", "passwords"})
+        self.assertEqual(shared, {"mainstay-run", "data", "socket", "passwords", "mainstay-server-tls"})
         self.assertNotIn("mainstay-admin", [m["name"] for m in database["volumeMounts"]])  # whoever gets in there may command the agent
 
     def test_a_user_that_the_image_has_no_name_for(self):
@@ -335,7 +335,7 @@ class Postgresql(Case):
         query = yaml.safe_load(files["queries.yaml"])["pg_orders"]
         self.assertEqual([list(m) for m in query["metrics"]], [["status"], ["orders"]])  # in their order
         self.assertIn("public.orders", query["query"])
-        objects = self.helm.template(*sets({"mainstay.metrics.existingQueries": "mine", "mainstay.metrics.queriesKey": "q.yml"}))
+        objects = self.helm.template(*sets({"mainstay.metrics.existingQueries": "mine", "mainstay.metrics.queriesKey": "q.yml", "mainstay.rbac.secrets": False}))
         self.assertEqual(config_of(objects)["metrics"]["queries"], "/etc/mainstay/queries/q.yml")
         spec = find(objects, "StatefulSet")["spec"]["template"]["spec"]
         self.assertEqual(by_name(spec["volumes"], "mainstay-queries")["configMap"],

@@ -259,7 +259,7 @@ class Server:
 
 class Postgresql(Server, Case):
     chart, service = CHART, 5432
-    app, kept, login, uri = {"postgresql.databases.app.owner": "app"}, ("pg-passwords", "pg-user-app"), "pg-user-app", ":6432/app"
+    app, kept, login, uri = {"postgresql.databases.app.owner": "app"}, ("pg-passwords", "pg-user-app", "pg-server-ca", "pg-server-tls"), "pg-user-app", ":6432/app"
     reloaded = {"postgresql.parameters.work_mem": "8MB", "postgresql.users.app.connectionLimit": 1}
     restarting = {"postgresql.users.more.connectionLimit": 1, "postgresql.parameters.shared_buffers": "1GB"}
 
@@ -279,7 +279,7 @@ class Postgresql(Server, Case):
 
 class Redis(Server, Case):
     chart, service = REDIS, 6379
-    app, kept, login, uri = {"redis.minReplicas": 0}, ("pg-replication", "pg-user-default"), "pg-user-default", ":6432/0"
+    app, kept, login, uri = {"redis.minReplicas": 0}, ("pg-replication", "pg-user-default", "pg-server-ca", "pg-server-tls", "pg-server-trust"), "pg-user-default", ":6432/0"
     reloaded = {"redis.parameters.maxmemory": "1gb", "redis.users.default.rules": "~more:*"}
     restarting = {"redis.users.more.rules": "~more:*", "redis.parameters.databases": 4}
 

@@ -80,7 +80,7 @@ class Rendered(Case):
             self.assertIn(words, refusal)
         for source in (SOURCE, {}):
             objects = self.helm.secrets(*sets({**source, **roles, **LOGIN, "postgresql.users.reports.password": False}))
-            self.assertEqual({o["metadata"]["name"] for o in objects if o["kind"] == "Secret"}, {"pg-passwords", "pg-tls"})
+            self.assertEqual({o["metadata"]["name"] for o in objects if o["kind"] == "Secret"}, {"pg-passwords", "pg-server-ca", "pg-server-tls", "pg-tls"})
             self.assertEqual([u["name"] for u in config_of(objects)["postgresql"]["users"] if "password_file" in u], ["app"])
 
     def test_the_sites_reach_each_other(self):
@@ -179,7 +179,7 @@ class Installed(Releases):
                 self.assertEqual((self.secret("pg-server-tls"), self.pod()), (first, pod))
                 self.apply(CHART, {**values, "postgresql.serverTls.names[0]": "pg.example.org"})
                 self.assertEqual([self.verifies(first["ca.crt"], name) for name in names], [True] * 3)
-                self.assertNotEqual(self.pod(), pod, "the servers would go on with the former certificate")
+                self.assertEqual(self.pod() == pod, job, "an agent that may be too old for the Job would not load the new certificate")
 
     def test_a_release_gets_a_source_and_loses_it_with_the_same_passwords(self):
         for job in (True, False):

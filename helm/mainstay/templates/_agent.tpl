@@ -4,7 +4,8 @@ The agent: a native sidecar (an init container that stays), so it is there befor
 
 {{/*
 The container. Dict: root, databasePort, mounts (list of what the engine needs beside ours: data, socket, passwords), env (optional: list), agentPort (optional:
-{name, port}, as in _services.tpl), livez (optional: path of the agent's own liveness, /livez when missing), copiesSecrets (optional: _secretfiles.tpl).
+{name, port}, as in _services.tpl), livez (optional: path of the agent's own liveness, /livez when missing), copiesSecrets (optional: _secretfiles.tpl),
+serverTls (optional: _servertls.tpl).
 */}}
 {{- define "mainstay.agent.container" -}}
 {{- $v := .root.Values.mainstay -}}
@@ -41,7 +42,10 @@ The container. Dict: root, databasePort, mounts (list of what the engine needs b
     - {name: mainstay-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
     - {name: mainstay-run, mountPath: /run/mainstay}
     - {name: mainstay-admin, mountPath: /run/mainstay-admin}
-    {{- with include "mainstay.endpoints.mounts" .root }}
+    {{- if (.serverTls | default dict).secret }}
+    - {name: mainstay-server-tls, mountPath: /etc/mainstay/server-tls, readOnly: true}
+    {{- end }}
+    {{- with and (not .copiesSecrets) (include "mainstay.endpoints.mounts" .root) }}
     {{- . | trim | nindent 4 }}
     {{- end }}
     {{- with .mounts }}
@@ -72,6 +76,9 @@ Everything else stands in the file. Dict: root, databasePort, env (optional). */
 - {name: MAINSTAY_TAGS_ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
 {{- if .copiesSecrets }}
 - {name: MAINSTAY_KUBERNETES_SECRET_FILES, value: /etc/mainstay/config/secret-files.json}
+{{- end }}
+{{- if (.serverTls | default dict).secret }}
+- {name: MAINSTAY_HTTP_CERTIFICATE_DIR, value: /etc/mainstay/server-tls}
 {{- end }}
 {{- with include "mainstay.pinnedService" .root }}
 - {name: MAINSTAY_KUBERNETES_PRIMARY_SERVICE, value: {{ . | quote }}}
@@ -143,8 +150,9 @@ The agent's configuration as YAML, the parts that all engines share. Dict: root,
 {{- toYaml (merge (deepCopy $v.extraConfig) (deepCopy .config) $config) -}}
 {{- end -}}
 
-{{/* Volumes of the agent; the token is mounted into its container only. */}}
+{{/* Volumes of the agent; the token is mounted into its container only. Takes the root context, or a dict: root, copiesSecrets. */}}
 {{- define "mainstay.agent.volumes" -}}
+{{- with .root | default . -}}
 - name: mainstay-config
   configMap: {name: {{ include "mainstay.configName" . | quote }}, defaultMode: 0440}
 # What `mainstay config edit` changes; made by a coordinator when somebody does.
@@ -166,7 +174,8 @@ The agent's configuration as YAML, the parts that all engines share. Dict: root,
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
 - name: mainstay-admin
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
-{{- with include "mainstay.endpoints.volumes" . }}
+{{- with and (not $.copiesSecrets) (include "mainstay.endpoints.volumes" .) }}
 {{ trim . }}
+{{- end }}
 {{- end }}
 {{- end -}}

@@ -43,7 +43,19 @@ queries.yaml: |
 {{- end }}
 {{- end -}}
 
-{{/* Mounts of the agent's container. */}}
+{{/* The files as _secretfiles.tpl lists them. JSON. */}}
+{{- define "mainstay.endpoints.secretFiles" -}}
+{{- $h := .Values.mainstay.http -}}
+{{- $m := .Values.mainstay.metrics -}}
+{{- $out := list -}}
+{{- if $h.user -}}
+{{- $out = append $out (dict "secret" (include "mainstay.http.secretName" .) "key" (ternary "password" $h.existingSecretKey (empty $h.existingSecret)) "path" "/etc/mainstay/http/password") -}}
+{{- end -}}
+{{- with $m.existingQueries }}{{- $out = append $out (dict "configMap" . "key" $m.queriesKey "path" (printf "/etc/mainstay/queries/%s" $m.queriesKey)) -}}{{- end -}}
+{{- toJson $out -}}
+{{- end -}}
+
+{{/* Mounts of an agent that does not copy them. */}}
 {{- define "mainstay.endpoints.mounts" -}}
 {{- if .Values.mainstay.http.user }}
 - {name: mainstay-http, mountPath: /etc/mainstay/http, readOnly: true}

@@ -64,9 +64,11 @@ spec:
 {{- end -}}
 {{- end -}}
 
+{{/* Takes the root context, or a dict: root, serverTls. It scrapes by TLS only if asked, since older agents do not answer that. */}}
 {{- define "mainstay.podMonitor" -}}
-{{- $m := .Values.mainstay.podMonitor -}}
-{{- if $m.enabled -}}
+{{- $root := .root | default . -}}
+{{- $m := $root.Values.mainstay.podMonitor -}}
+{{- with and $m.enabled $root -}}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
@@ -82,6 +84,13 @@ spec:
   podMetricsEndpoints:
     - port: http-mainstay
       path: /metrics
+      {{- if $m.tls }}
+      {{- $secret := and (not .Values.mainstay.http.tls) ($.serverTls | default dict).secret }}
+      scheme: https
+      tlsConfig:
+        ca: {secret: {name: {{ $secret | default (include "mainstay.tls.secretName" .) | quote }}, key: ca.crt}}
+        serverName: {{ include (ternary "mainstay.peerName" "mainstay.clientHost" (empty $secret)) . }}
+      {{- end }}
       interval: {{ $m.interval }}
       scrapeTimeout: {{ $m.scrapeTimeout }}
       {{- with $m.relabelings }}

@@ -120,15 +120,17 @@ rules:
     resourceNames: [{{ . | quote }}]
     verbs: [get, patch]
   {{- end }}
-  {{- $secrets := list }}
-  {{- range .secretFiles | default "[]" | fromJsonArray }}{{ $secrets = append $secrets .secret }}{{ end }}
-  {{- /* A rule without names would be for all Secrets. */}}
-  {{- if and $secrets (include "mainstay.copiesSecrets" $root) }}
-  # The users' passwords, and the keys of the backups' storage.
+  {{- range $kind := list "secret" "configMap" }}
+  {{- $names := list }}
+  {{- range $.secretFiles | default "[]" | fromJsonArray }}{{ with get . $kind }}{{ $names = append $names . }}{{ end }}{{ end }}
+  {{- /* A rule without names would be for all of them. */}}
+  {{- if and $names (include "mainstay.copiesSecrets" $root) }}
+  # What the agents copy into files, so that a new one restarts no pod.
   - apiGroups: [""]
-    resources: [secrets]
-    resourceNames: {{ $secrets | uniq | sortAlpha | toJson }}
+    resources: [{{ lower $kind }}s]
+    resourceNames: {{ $names | uniq | sortAlpha | toJson }}
     verbs: [get]
+  {{- end }}
   {{- end }}
   {{- with include "mainstay.claimsRule" . }}
   {{- . | nindent 2 }}

@@ -1,6 +1,6 @@
 {{/*
 The Secrets of the users and of the backups' storage. Volumes that named them would restart every pod for each new one, so the agents read them from the API
-server, and copy them into /etc/mainstay. A chart lists them as JSON, each {secret, key, path}; without a key, path is a folder with all keys. It gives that list
+server, and copy them into /etc/mainstay. A chart lists them as JSON, each {secret or configMap, key, path}; without a key, path is a folder with all keys. It gives that list
 as secretFiles to mainstay.configMap, mainstay.rbac and mainstay.secrets.
 */}}
 
@@ -36,7 +36,7 @@ as secretFiles to mainstay.configMap, mainstay.rbac and mainstay.secrets.
 
 {{/* Completes a list. Dict: root, files. */}}
 {{- define "mainstay.secretFiles.withBackup" -}}
-{{- $out := .files -}}
+{{- $out := concat .files (include "mainstay.endpoints.secretFiles" .root | fromJsonArray) | default list -}}
 {{- with .root.Values.backup }}{{ if and .url .existingSecret }}{{ $out = append $out (dict "secret" .existingSecret "path" "/etc/mainstay/backup") }}{{ end }}{{ end -}}
 {{- toJson $out -}}
 {{- end -}}
@@ -98,11 +98,12 @@ that mounts mainstay-secrets at /copies)}.
 {{- $target := printf "mounted-%d" $i -}}
 {{- if .key -}}
 {{- $target = printf "mounted/%d" $i -}}
-{{- $keys = append $keys (dict "secret" (dict "name" .secret "optional" true "items" (list (dict "key" .key "path" (toString $i))))) -}}
+{{- $keys = append $keys (dict (ternary "configMap" "secret" (empty .secret)) (dict "name" (.secret | default .configMap) "optional" true "items" (list (dict "key" .key "path" (toString $i))))) -}}
 {{- else -}}
 {{- $volumes = append $volumes (dict "name" (print "mainstay-" $target) "secret" (dict "secretName" .secret "defaultMode" 0440 "optional" true)) -}}
 {{- end -}}
-{{- $links = append ($links | default (list "mkdir -p /copies/users")) (printf "ln -sfn /etc/mainstay/%s '/copies%s'" $target (trimPrefix "/etc/mainstay" .path)) -}}
+{{- $copy := print "/copies" (trimPrefix "/etc/mainstay" .path) -}}
+{{- $links = concat $links (list (printf "mkdir -p %s" (dir $copy)) (printf "ln -sfn /etc/mainstay/%s '%s'" $target $copy)) | uniq -}}
 {{- end -}}
 {{- with $keys }}{{ $volumes = append $volumes (dict "name" "mainstay-mounted" "projected" (dict "defaultMode" 0440 "sources" .)) }}{{ end -}}
 {{- $mounts := list -}}

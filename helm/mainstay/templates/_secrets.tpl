@@ -12,17 +12,26 @@ The generated Secrets of a database's chart. _secretsjob.tpl says how they are d
 
 {{/*
 All of them: the chart's own, the agents' certificate and the password of http.user. Dict: root, secrets (descriptions), workload (the file of the StatefulSet,
-statefulset.yaml when missing), container, record and inPlace (of the server, for the checks before an upgrade; optional), secretFiles (_secretfiles.tpl; optional).
+statefulset.yaml when missing), container, record and inPlace (of the server, for the checks before an upgrade; optional), secretFiles (_secretfiles.tpl; optional),
+serverTls (_servertls.tpl; optional), caFrom (the Secret with the CA for the logins, if it is not that one; optional).
 */}}
 {{- define "mainstay.secrets" -}}
 {{- $root := .root -}}
-{{- $secrets := concat .secrets (include "mainstay.tls.secrets" $root | fromJsonArray) (include "mainstay.http.secrets" $root | fromJsonArray) -}}
+{{- $server := dict "root" $root "serverTls" (.serverTls | default dict) -}}
+{{- $secrets := include "mainstay.serverTls.secrets" $server | fromJsonArray -}}
+{{- /* Without the Job, a release that brings its Secrets renders none. */ -}}
+{{- if not (or (include "mainstay.usesSecretsJob" $root) (eq ($server.serverTls.source | default "") "generated")) }}{{- $secrets = list -}}{{- end -}}
+{{- $ca := .caFrom | default $server.serverTls.secret -}}
+{{- range .secrets -}}
+{{- if and $ca .uri (not (hasKey (.derived | default dict) "ca.crt")) }}{{- $_ := set . "caFrom" $ca -}}{{- end -}}
+{{- end -}}
+{{- $secrets = concat $secrets .secrets (include "mainstay.tls.secrets" $root | fromJsonArray) (include "mainstay.http.secrets" $root | fromJsonArray) -}}
 {{- $names := list -}}
 {{- range $secrets -}}
 {{- if has .name $names }}{{- fail (printf "two Secrets of this release would have the name %s: choose another secretName" .name) -}}{{- end -}}
 {{- $names = append $names .name -}}
 {{- end -}}
-{{- $all := dict "root" $root "labels" (include "mainstay.labels" $root | fromYaml) "secrets" $secrets -}}
+{{- $all := dict "root" $root "labels" (include "mainstay.labels" $root | fromYaml) "secrets" $secrets "awaitsCa" (eq ($server.serverTls.source | default "") "certManager") -}}
 {{- if and .secretFiles (include "mainstay.copiesSecrets" $root) -}}
 {{- if include "mainstay.agentIsCurrent" $root -}}
 {{- $_ := set $all "copiesSecrets" (fromJsonArray .secretFiles) -}}
@@ -32,6 +41,7 @@ statefulset.yaml when missing), container, record and inPlace (of the server, fo
 {{- end -}}
 {{- $_ := set $all "staleLock" (and .container (include "mainstay.hasStaleLock" $root)) -}}
 {{- include "mainstay.tls.certificate" $root }}
+{{- include "mainstay.serverTls.certificate" $server }}
 {{- if not (include "mainstay.usesSecretsJob" $root) }}
 {{- if $all.staleLock }}{{ fail (printf "the volumes of the former release are deleted, and its lock would keep the new members waiting for their data. Once its pods are gone, run `kubectl -n %s delete configmap,lease %s %[2]s-memory --ignore-not-found`, and install again" $root.Release.Namespace (include "mainstay.lockName" $root)) }}{{ end }}
 {{ include "mainstay.renderSecrets" $all }}
@@ -50,12 +60,16 @@ statefulset.yaml when missing), container, record and inPlace (of the server, fo
 {{- include "mainstay.secretsByHelm" (dict "root" .root "secrets" (list (include "mainstay.login" . | fromJson))) -}}
 {{- end -}}
 
-{{/* Describes a client's login. Dict: root, secret (its name), username, scheme and path (of the uri), port, more (optional: further keys), user (optional: its settings). JSON. */}}
+{{/* Describes a client's login. Dict: root, secret (its name), username, scheme and path (of the uri), port, more (optional: further keys), user (optional: its settings),
+tls (optional: {scheme, port} of a second port, for the keys tlsUri and tlsPort). JSON. */}}
 {{- define "mainstay.login" -}}
 {{- $host := include "mainstay.clientHost" .root -}}
 {{- $values := merge (dict "username" .username "host" $host "port" (toString .port)) (.more | default dict) -}}
-{{- toJson (dict "name" .secret "values" $values "random" (dict "key" "password" "length" 32)
-  "derived" (include "mainstay.secretKeys" (dict "user" .user "known" $values) | fromJson)
+{{- $derived := include "mainstay.secretKeys" (dict "user" .user "known" $values) | fromJson -}}
+{{- with .tls -}}
+{{- $derived = merge $derived (dict "tlsPort" (toString (int .port)) "tlsUri" (printf "%s://%s:{password}@%s:%d/%s" .scheme $.username $host (int .port) $.path)) -}}
+{{- end -}}
+{{- toJson (dict "name" .secret "values" $values "random" (dict "key" "password" "length" 32) "derived" $derived
   "uri" (printf "%s://%s:{password}@%s:%d/%s" .scheme .username $host (int .port) .path)) -}}
 {{- end -}}
 

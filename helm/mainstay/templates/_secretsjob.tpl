@@ -10,6 +10,8 @@ A Secret's description has a name, and any of these:
   derived      key -> text, with {password} and {uri}; in a text with :// the password is percent-encoded
   pgpass       roles, each of which gets a line with a password in that key once
   certificate  {subject, days, dns, issuerSecret or issuerName}; without dns it is an authority
+  caFrom       the Secret whose ca.crt is copied into this one: an earlier one, or somebody else's
+  bundle       true: it is only recorded. For a day after caFrom has changed, the Job keeps both CAs in ca.crt.
 */}}
 
 {{/*
@@ -83,6 +85,11 @@ passwords. If the image is of this chart's version, set {{ ternary "" (printf "%
 {{- with .certificate }}
 {{- $data = include "mainstay.renderCertificate" (dict "secret" $secret "live" $live "issuer" (get $rendered (.issuerSecret | default ""))) | fromJson }}
 {{- end }}
+{{- with .caFrom }}
+{{- with get (get $rendered . | default (lookup "v1" "Secret" $root.Release.Namespace .).data | default dict) "ca.crt" }}
+{{- $data = merge $data (ternary (dict "ca.crt" .) (dict "source" (b64enc $secret.caFrom) "source-ca.crt" .) (not $secret.bundle)) }}
+{{- end }}
+{{- end }}
 {{- $_ := set $rendered .name $data }}
 ---
 apiVersion: v1
@@ -129,7 +136,7 @@ data:
 {{/*
 The Job with its rights. Dict: root, labels (of the chart's objects), secrets (descriptions), workload (the rendered StatefulSet or Deployment, whose agent it
 runs), upgrade (what it checks first, from mainstay.upgradeChecks; optional), unpublished (the image is never pulled), and optionally staleLock (it must run
-before the members), copiesSecrets (the agents must be able to), image (to record, for mainstay.fallback) and asJob (the value secretsJob).
+before the members), copiesSecrets (the agents must be able to), image (to record, for mainstay.fallback), asJob (the value secretsJob) and awaitsCa (_renewal.tpl).
 
 If a quota or a policy refuses a Job's pod, Helm learns nothing and times out. It cannot look at the quotas either: without that permission `lookup` ends the
 rendering. So where Helm sees the namespace, it creates the pod itself, and gets the API server's reason at once.
@@ -145,7 +152,11 @@ such a release these are hooks for Argo CD alone.
 {{- end -}}
 {{- $name := printf "%s-secrets" .workload.metadata.name -}}
 {{- $names := list -}}
-{{- range .secrets }}{{ $names = append $names .name }}{{ end -}}
+{{- $foreign := list -}}
+{{- range .secrets -}}
+{{- $names = append $names .name -}}
+{{- if and .caFrom (not (has .caFrom $names)) }}{{ $foreign = append $foreign .caFrom | uniq }}{{ end -}}
+{{- end -}}
 {{- /* With Helm's marks of ownership, a chart that renders the Secrets can take them back. Helm deletes only what it rendered. */ -}}
 {{- $release := dict "name" $root.Release.Name "namespace" $root.Release.Namespace "secrets" .secrets
   "labels" (merge (dict "app.kubernetes.io/managed-by" "Helm") (omit .labels "app.kubernetes.io/instance" "app.kubernetes.io/version" "helm.sh/chart"))
@@ -183,6 +194,9 @@ rules:
   # It creates by server-side apply, so the names limit that, too.
   - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson . }}, verbs: [get, create, patch]}
   {{- end }}
+  {{- with $foreign }}
+  - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson . }}, verbs: [get]}
+  {{- end }}
   {{- with .upgrade }}
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: {{ list .name .otherName | compact | toJson }}, verbs: [get]}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ .name }}-config, {{ .name }}-mainstay], verbs: [get]}
@@ -204,21 +218,7 @@ subjects:
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 {{ $metadata }}
-spec:
-  podSelector:
-    matchLabels: {mainstay.io/secrets-of: {{ .workload.metadata.name | quote }}}
-  policyTypes: [Ingress, Egress]
-  egress:
-    {{- $network := $root.Values.networkPolicy | default dict }}
-    {{- if $network.apiServer }}
-    - to: {{ toJson $network.apiServer }}
-      ports:
-        {{- range $network.apiServerPorts }}
-        - {port: {{ int . }}, protocol: TCP}
-        {{- end }}
-    {{- else }}
-    - {}
-    {{- end }}
+{{ include "mainstay.secretsJob.policy" . }}
 {{- if .upgrade }}
 {{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" "pre-install,pre-upgrade" "release" (merge (dict "upgrade" .upgrade) $release)) .) }}
 {{- /* A rollback is the way out of an upgrade that went wrong. It is refused only where it would end half applied, with two kinds of lock, or without the
@@ -229,6 +229,26 @@ programs that a major upgrade needs. */}}
 {{- else }}
 {{ include "mainstay.secretsJob.job" (merge (dict "name" $name "hook" $all "release" $release) .) }}
 {{- end }}
+{{- include "mainstay.renewal" (merge (dict "release" $release "foreign" $foreign) (pick . "root" "labels" "workload" "awaitsCa")) }}
+{{- end -}}
+
+{{/* The spec of its pod's NetworkPolicy. Dict: root, workload. */}}
+{{- define "mainstay.secretsJob.policy" -}}
+spec:
+  podSelector:
+    matchLabels: {mainstay.io/secrets-of: {{ .workload.metadata.name | quote }}}
+  policyTypes: [Ingress, Egress]
+  egress:
+    {{- $network := .root.Values.networkPolicy | default dict }}
+    {{- if $network.apiServer }}
+    - to: {{ toJson $network.apiServer }}
+      ports:
+        {{- range $network.apiServerPorts }}
+        - {port: {{ int . }}, protocol: TCP}
+        {{- end }}
+    {{- else }}
+    - {}
+    {{- end }}
 {{- end -}}
 
 {{/* Dict: root, labels, ordinary, name, hook, weight (below 0, so that the hooks of an application's chart find the Secrets). */}}

@@ -3,7 +3,7 @@ Services of a cluster: <cluster> (the primary; `client`, where there is none: ev
 <cluster>-r (any member), <cluster>-members (headless: names of the pods). Dict: root, port (of the database), portName, appProtocol,
 source (optional: the settings of <cluster>-source, which leads to the lock's holder also while the cluster follows another),
 agentPort (optional: {name, port, service}: a port that every member's agent has for clients; its Service is <cluster>-<name>),
-ports (optional: list of {name, port}: more of the database's ports in the Services for clients), servicePort (optional: instead of what the values say), memberPorts (optional: list of
+ports (optional: list of {name, port, and optionally target and internal}: more of the database's ports in the Services for clients), servicePort (optional: instead of what the values say), memberPorts (optional: list of
 {name, port}: more in the headless one). The agents' ports by their numbers: before Kubernetes 1.33 a Service does not find the names of a
 sidecar's ports, and has no endpoints. Top-level values read: those of service.{primary, client, replicas, any} that the chart has.
 */}}
@@ -33,6 +33,11 @@ sidecar's ports, and has no endpoints. Top-level values read: those of service.{
 {{- include "mainstay.metadata" (dict "root" .root "name" .name "annotations" .settings.annotations "labels" (merge (dict "mainstay.io/service" .key) (.settings.labels | default dict))) -}}
 {{- end -}}
 
+{{/* "yes" if a Service gets this further port. Nobody asked for an `internal` one, so it must not open a load balancer or take a node's port. Dict: settings, port. */}}
+{{- define "mainstay.service.hasPort" -}}
+{{- if and (or (not .port.internal) (eq .settings.type "ClusterIP")) (ne (int .settings.port) (int .port.port)) }}yes{{ end -}}
+{{- end -}}
+
 {{- define "mainstay.services" -}}
 {{- $full := include "mainstay.fullname" .root -}}
 {{- $names := dict (include "mainstay.headlessName" .root) "members" -}}
@@ -55,7 +60,9 @@ spec:
   ports:
     - {name: {{ $.portName }}, port: {{ int ($.servicePort | default $s.port) }}, targetPort: {{ $.portName }}, protocol: TCP, appProtocol: {{ $.appProtocol }}{{ if and $s.nodePort (ne $s.type "ClusterIP") }}, nodePort: {{ int $s.nodePort }}{{ end }}}
     {{- range $.ports }}
-    - {name: {{ .name | quote }}, port: {{ int .port }}, targetPort: {{ .name | quote }}, protocol: TCP, appProtocol: tcp}
+    {{- if include "mainstay.service.hasPort" (dict "settings" $s "port" .) }}
+    - {name: {{ .name | quote }}, port: {{ int .port }}, targetPort: {{ .target | default .name | toJson }}, protocol: TCP, appProtocol: tcp}
+    {{- end }}
     {{- end }}
   selector:
     {{- include "mainstay.selectorLabels" $.root | nindent 4 }}
@@ -98,7 +105,7 @@ spec:
     - {name: grpc-mainstay, port: {{ .root.Values.mainstay.ports.grpc }}, targetPort: {{ .root.Values.mainstay.ports.grpc }}, protocol: TCP, appProtocol: tcp}
     - {name: http-mainstay, port: {{ .root.Values.mainstay.ports.http }}, targetPort: {{ .root.Values.mainstay.ports.http }}, protocol: TCP, appProtocol: {{ ternary "tcp" "http" .root.Values.mainstay.http.tls }}}
     {{- range .memberPorts }}
-    - {name: {{ .name | quote }}, port: {{ int .port }}, targetPort: {{ .name | quote }}, protocol: TCP, appProtocol: tcp}
+    - {name: {{ .name | quote }}, port: {{ int .port }}, targetPort: {{ .target | default .name | toJson }}, protocol: TCP, appProtocol: tcp}
     {{- end }}
     {{- with .agentPort }}
     - {name: tcp-{{ .name }}, port: {{ int .port }}, targetPort: {{ int .port }}, protocol: TCP, appProtocol: tcp}

@@ -1,6 +1,6 @@
 {{/*
 The pod of `helm test`. Dict: root, image, pullPolicy, script, env (list), secret (optional: {secret, key}: mounted as
-/etc/mainstay/user/password). Top-level values read: test, and those of _platform.tpl.
+/etc/mainstay/user/password), tls (optional: {secret, keys}: mounted in /etc/tls). Top-level values read: test, and those of _platform.tpl.
 */}}
 {{- define "mainstay.test" -}}
 apiVersion: v1
@@ -36,7 +36,20 @@ spec:
         {{- if .secret }}
         - {name: user, mountPath: /etc/mainstay/user, readOnly: true}
         {{- end }}
+        {{- if .tls }}
+        - {name: tls, mountPath: /etc/tls, readOnly: true}
+        {{- end }}
   volumes:
+    {{- with .tls }}
+    - name: tls
+      secret:
+        secretName: {{ .secret | quote }}
+        defaultMode: 0440
+        items:
+          {{- range .keys }}
+          - {key: {{ . }}, path: {{ . }}}
+          {{- end }}
+    {{- end }}
     - name: tmp
       emptyDir: {medium: Memory, sizeLimit: 1Mi}
     {{- with .secret }}

@@ -1,5 +1,5 @@
 {{/*
-Mutual TLS of the agents: with the user's Secret, one that cert-manager issues, or one that is generated once.
+Mutual TLS of the agents: with the user's Secret, one that cert-manager issues, or one that is generated.
 */}}
 
 {{/* The name that a certificate must hold to be taken for a member or an administrator of this cluster. */}}
@@ -23,22 +23,31 @@ Mutual TLS of the agents: with the user's Secret, one that cert-manager issues, 
 {{- end -}}
 {{- if $tls.certManager.enabled }}
 {{- if not $tls.certManager.issuerRef.name }}{{ fail "mainstay.tls.certManager.issuerRef.name is missing: name the Issuer that signs the agents' certificates" }}{{ end }}
+{{- include "mainstay.managedCertificate" (dict "root" . "name" $name "names" $names "settings" $tls.certManager) }}
+{{- end }}
+{{- end -}}
+
+{{/* A Certificate of cert-manager. Dict: root, name, names, settings (issuerRef, duration, renewBefore). */}}
+{{- define "mainstay.managedCertificate" }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  {{- include "mainstay.metadata" (dict "root" . "name" $name) | nindent 2 }}
+  {{- include "mainstay.metadata" (dict "root" .root "name" .name) | nindent 2 }}
 spec:
-  secretName: {{ $name | quote }}
+  secretName: {{ .name | quote }}
   issuerRef:
-    {{- toYaml $tls.certManager.issuerRef | nindent 4 }}
-  duration: {{ $tls.certManager.duration }}
-  renewBefore: {{ $tls.certManager.renewBefore }}
+    {{- toYaml .settings.issuerRef | nindent 4 }}
+  duration: {{ .settings.duration }}
+  renewBefore: {{ .settings.renewBefore }}
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   usages: [digital signature, key encipherment, client auth, server auth]
-  dnsNames:
-    {{- toYaml $names | nindent 4 }}
-{{- end }}
+  {{- $names := dict }}
+  {{- range .names }}
+  {{- $key := ternary "ipAddresses" "dnsNames" (regexMatch "^[0-9.]+$" .) }}
+  {{- $_ := set $names $key (append (get $names $key | default list) .) }}
+  {{- end }}
+  {{- toYaml $names | nindent 2 }}
 {{- end -}}
 
 {{/* The description of the generated one, or none. JSON, a list. */}}

@@ -115,6 +115,7 @@
 {{- if hasPrefix "no" $option }}{{- $_ := set $one (trimPrefix "no" $option) false -}}{{- else }}{{- $_ := set $one $option true -}}{{- end -}}
 {{- end -}}
 {{- with $u.memberOf }}{{- $_ := set $one "member_of" . -}}{{- end -}}
+{{- with $u.validUntil }}{{- $_ := set $one "valid_until" (toString .) -}}{{- end -}}
 {{- if hasKey $u "connectionLimit" }}{{- $_ := set $one "connection_limit" (int $u.connectionLimit) -}}{{- end -}}
 {{- if include "postgresql.hasPassword" $u }}{{- $_ := set $one "password_file" (printf "/etc/mainstay/users/%s" $name) -}}{{- end -}}
 {{- $users = append $users $one -}}
@@ -129,9 +130,8 @@
 {{- $databases = append $databases $one -}}
 {{- end -}}
 {{- $parameters := dict -}}
-{{- if include "postgresql.serverTlsSecret" . -}}
-{{- $parameters = dict "ssl" "on" "ssl_cert_file" "/etc/mainstay/server-tls/tls.crt" "ssl_key_file" "/etc/mainstay/server-tls/tls.key" -}}
-{{- end -}}
+{{- /* Pods of older charts have these values' files, but not mainstay.serverTls.env. */ -}}
+{{- if or $p.serverTlsSecret ($p.serverTls | default dict).generate }}{{- $parameters = include "postgresql.tlsParameters" . | fromJson -}}{{- end -}}
 {{- range $name, $value := $p.parameters }}{{- $_ := set $parameters $name (ternary (ternary "on" "off" (eq (toString $value) "true")) (include "mainstay.plain" $value) (kindIs "bool" $value)) -}}{{- end -}}
 {{- $pg := dict
   "data_dir" (include "postgresql.dataDir" .)
@@ -158,15 +158,17 @@
 {{- if ne .dumps.interval "0s" }}{{- $_ := set $backup "dumps" .dumps -}}{{- end -}}
 {{- end -}}
 {{- toJson (merge (set (include "mainstay.backup.config" (dict "root" . "backup" $backup) | fromJson) "postgresql" $pg) (include "postgresql.source.config" . | fromJson)
-  (include "postgresql.upgrade.config" . | fromJson)) -}}
+  (include "postgresql.upgrade.config" . | fromJson) (include "mainstay.serverTls.config" (dict "root" . "serverTls" (include "postgresql.tls" . | fromJson)) | fromJson)) -}}
 {{- end -}}
 
 {{/* What a running member cannot take over: a change of it restarts the pods. */}}
 {{- define "postgresql.restartConfig" -}}
 {{- $parameters := include "postgresql.restartParameters" . -}}
 {{- if ge (int (include "postgresql.major" .)) 18 }}{{ $parameters = replace " autovacuum_max_workers " " " $parameters }}{{ end -}}
+{{- /* An older agent does not load a certificate with new names. */ -}}
+{{- $names := and (not (include "mainstay.copiesSecrets" .)) (include "postgresql.tls" . | fromJson).names -}}
 {{- include "mainstay.restartConfig" (dict "root" . "engine" "postgresql" "section" "postgresql" "config" (include "postgresql.agentConfig" . | fromJson)
-  "restartParameters" $parameters "more" (include "postgresql.serverTlsNames" . | fromJsonArray)
+  "restartParameters" $parameters "more" $names
   "reloadable" (list "hba" "users" "databases" "slot_wal_cap" "clone_rate" "start_timeout" "stop_timeout" "clone_timeout" "initdb")) -}}
 {{- end -}}
 

@@ -5,7 +5,7 @@
 {{- $copies := include "mainstay.secretFiles.pod" (include "postgresql.fallback" .) | fromJson -}}
 {{- $p := .Values.postgresql -}}
 {{- $storage := include "mainstay.backup.access" (dict "root" . "copiesSecrets" $copiesSecrets) | fromYaml -}}
-{{- $serverTls := include "postgresql.serverTlsSecret" . -}}
+{{- $tls := include "postgresql.tls" . | fromJson -}}
 {{- $sourceCa := (include "postgresql.source" . | fromJson).caSecret -}}
 {{- $sourceArchive := include "postgresql.source.access" . | fromYaml -}}
 {{- $sourceMount := dict "name" "source-ca" "mountPath" "/etc/mainstay/source" "readOnly" true -}}
@@ -71,9 +71,10 @@ initContainers:
   {{- $mounts = append $mounts $sourceMount }}
   {{- end }}
   {{- $mounts = concat $mounts $copies.mounts $storage.mounts $sourceArchive.mounts }}
-  {{- include "mainstay.agent.container" (dict "root" . "copiesSecrets" $copiesSecrets "databasePort" 5432 "mounts" $mounts
+  {{- include "mainstay.agent.container" (dict "root" . "copiesSecrets" $copiesSecrets "serverTls" $tls "databasePort" 5432 "mounts" $mounts
     "env" (concat (list (dict "name" "MAINSTAY_POSTGRESQL_DATA_DIR" "value" (include "postgresql.dataDir" .))
-      (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass")) $upgrade.agentEnv)) | nindent 2 }}
+      (dict "name" "MAINSTAY_POSTGRESQL_PASSWORD_SOURCE" "value" "/etc/mainstay/secret/pgpass")) $upgrade.agentEnv
+      (include "mainstay.serverTls.env" (dict "root" . "section" "postgresql" "parameters" (include "postgresql.tlsParameters" . | fromJson)) | fromJsonArray))) | nindent 2 }}
 containers:
   - name: postgres
     image: {{ include "postgresql.image" . }}
@@ -110,8 +111,8 @@ containers:
       {{- if include "postgresql.mayBeNameless" . }}
       - {name: passwords, mountPath: /etc/passwd, subPath: passwd, readOnly: true}
       {{- end }}
-      {{- if $serverTls }}
-      - {name: server-tls, mountPath: /etc/mainstay/server-tls, readOnly: true}
+      {{- if $tls.secret }}
+      - {name: mainstay-server-tls, mountPath: /etc/mainstay/server-tls, readOnly: true}
       {{- end }}
       {{- range include "postgresql.initVolumes" . | fromYamlArray }}
       - {name: {{ .name }}, mountPath: /etc/mainstay/{{ .name }}, readOnly: true}
@@ -127,7 +128,7 @@ containers:
   {{- end }}
 volumes:
   {{- include "mainstay.shim.volumes" . | nindent 2 }}
-  {{- include "mainstay.agent.volumes" . | nindent 2 }}
+  {{- include "mainstay.agent.volumes" (dict "root" . "copiesSecrets" $copiesSecrets) | nindent 2 }}
   - name: password-secret
     secret: {secretName: {{ include "postgresql.passwordSecret" . | quote }}, defaultMode: 0440, items: [{key: pgpass, path: pgpass}]}
   - name: passwords
@@ -145,9 +146,8 @@ volumes:
   - name: source-ca
     secret: {secretName: {{ quote . }}, defaultMode: 0440, optional: true, items: [{key: ca.crt, path: ca.crt}]}
   {{- end }}
-  {{- with $serverTls }}
-  - name: server-tls
-    secret: {secretName: {{ quote . }}, defaultMode: 0440}
+  {{- with include "mainstay.serverTls.volume" $tls }}
+  {{- . | nindent 2 }}
   {{- end }}
   {{- with include "postgresql.initVolumes" . | fromYamlArray }}
   {{- toYaml . | nindent 2 }}

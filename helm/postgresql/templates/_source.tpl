@@ -139,9 +139,9 @@ NOTE: a cluster makes no backups while it follows, so its drills fail until it h
 {{- end }}
 {{- end }}
 {{- if (.Values.service.source | default dict).enabled }}
-{{- if not (include "postgresql.serverTlsSecret" .) }}
+{{- if not (include "postgresql.tls" . | fromJson).secret }}
 
-NOTE: the server has no certificate, so another site can follow it only with source.tls=disable. To get one, set postgresql.serverTls.generate=true.
+NOTE: the server has no certificate, so another site can follow it only with source.tls=disable. To get one, set tls.enabled=true.
 {{- end }}
 {{- if and (include "mainstay.policy.mode" (dict "root" . "name" (include "mainstay.fullname" .))) (include "mainstay.policy.clients" . | fromJsonArray) (not .Values.networkPolicy.source) }}
 

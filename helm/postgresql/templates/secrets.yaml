@@ -11,5 +11,5 @@
   "scheme" "postgresql" "port" $.Values.service.primary.port "path" $database "more" (dict "dbname" $database)) | fromJson) -}}
 {{- end -}}
 {{- end -}}
-{{- $secrets = concat $secrets (include "postgresql.serverTlsSecrets" . | fromJsonArray) -}}
-{{ include "mainstay.secrets" (dict "root" . "secretFiles" (include "postgresql.secretFiles" .) "secrets" $secrets "container" "postgres" "record" $record "inPlace" (include "postgresql.upgrade.checks" . | fromJson)) }}
+{{ include "mainstay.secrets" (dict "root" . "serverTls" (include "postgresql.tls" . | fromJson)
+  "secretFiles" (include "postgresql.secretFiles" .) "secrets" $secrets "container" "postgres" "record" $record "inPlace" (include "postgresql.upgrade.checks" . | fromJson)) }}

@@ -77,26 +77,16 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{ " " }}aclfile aof-timestamp-enabled appenddirname bind cluster-enabled daemonize dbfilename dir enable-debug-command enable-protected-configs include logfile masterauth masteruser min-replicas-to-write min-slaves-to-write pidfile port rename-command replica-announce-ip replica-announce-port replica-read-only replica-serve-stale-data replicaof requirepass shutdown-on-sigterm slave-announce-ip slave-announce-port slave-read-only slave-serve-stale-data slaveof supervised unixsocket unixsocketperm user{{ " " }}
 {{- end -}}
 
-{{/* Clients by TLS: the server's parameters; {} when it is off. JSON. */}}
-{{- define "redis.tlsParameters" -}}
-{{- $tls := .Values.redis.tls -}}
-{{- $dir := "/etc/redis-tls" -}}
-{{- toJson (ternary (dict
-  "tls-port" (toString (int $tls.port))
-  "tls-cert-file" (printf "%s/tls.crt" $dir)
-  "tls-key-file" (printf "%s/tls.key" $dir)
-  "tls-ca-cert-file" (printf "%s/ca.crt" $dir)
-  "tls-auth-clients" (ternary "yes" "no" $tls.clientCertificates)
-) dict (not (empty $tls.existingSecret))) -}}
-{{- end -}}
-
 {{/* The engine's part of the agent's configuration. */}}
 {{- define "redis.agentConfig" -}}
 {{- $r := .Values.redis -}}
 {{- $parameters := dict -}}
 {{- $default := get (include "redis.users" . | fromJson) "default" | default dict -}}
 {{- if eq (toString (get $default "password")) "false" }}{{- $_ := set $parameters "protected-mode" "no" -}}{{- end -}}
-{{- $parameters = merge $parameters (include "redis.tlsParameters" . | fromJson) -}}
+{{- $tls := include "redis.tls" . | fromJson -}}
+{{- if $tls.secret }}{{- $_ := set $parameters "tls-auth-clients" (ternary "yes" "no" $r.tls.clientCertificates) -}}{{- end -}}
+{{- /* Pods of older charts have this value's files, but not mainstay.serverTls.env. */ -}}
+{{- if $r.tls.existingSecret }}{{- $parameters = merge $parameters (include "redis.tlsParameters" . | fromJson) -}}{{- end -}}
 {{- $kept := include "redis.keptParameters" . -}}
 {{- range $name, $value := $r.parameters }}
 {{- if contains (printf " %s " $name) $kept }}{{- fail (printf "redis.parameters.%s is managed by Mainstay: remove it" $name) -}}{{- end -}}
@@ -120,14 +110,15 @@ user {{ $name }} on {{ ternary "nopass" (printf "passwords=/etc/mainstay/users/%
 {{- /* Only where set: an agent of an earlier version refuses settings that it does not know. */ -}}
 {{- if .maxClients }}{{- $_ := set $out "sentinel_max_clients" (int .maxClients) -}}{{- end -}}
 {{- if .announceTlsPort -}}
-{{- if not (get $parameters "tls-port") }}{{- fail "sentinel.announceTlsPort needs a port for TLS: set redis.tls.existingSecret as well" -}}{{- end -}}
+{{- if not (or $tls.secret (get $parameters "tls-port")) }}{{- fail "sentinel.announceTlsPort needs a port for TLS: set tls.enabled=true as well" -}}{{- end -}}
 {{- $_ := set $out "sentinel_tls_port" true -}}
 {{- end -}}
 {{- else if .existingSecret -}}
 {{- fail "sentinel.existingSecret has no effect on its own: set sentinel.enabled as well" -}}
 {{- end -}}
 {{- end -}}
-{{- toJson (merge (set (include "redis.backupConfig" . | fromJson) "redis" $out) (include "redis.source.config" . | fromJson)) -}}
+{{- toJson (merge (set (include "redis.backupConfig" . | fromJson) "redis" $out) (include "redis.source.config" . | fromJson)
+  (include "mainstay.serverTls.config" (dict "root" . "serverTls" $tls) | fromJson)) -}}
 {{- end -}}
 
 {{- define "redis.restartConfig" -}}

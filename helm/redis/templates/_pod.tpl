@@ -11,6 +11,7 @@ done > /run/redis/options
 {{- include "redis.refuseMajor" . -}}
 {{- $copiesSecrets := include "mainstay.copiesSecrets" . -}}
 {{- $copies := include "mainstay.secretFiles.pod" (include "redis.fallback" .) | fromJson -}}
+{{- $tls := include "redis.tls" . | fromJson -}}
 {{- $dataMount := include "redis.dataMount" . -}}
 {{- $withPassword := include "redis.withPassword" (include "redis.users" . | fromJson) | fromJson -}}
 {{- $modules := ne (toString .Values.redis.modules) "false" -}}
@@ -70,17 +71,18 @@ initContainers:
   {{- if $source }}
   {{- $mounts = append $mounts (dict "name" "source" "mountPath" "/etc/mainstay/source" "readOnly" true) }}
   {{- end }}
-  {{- if .Values.redis.tls.existingSecret }}
-  {{- $mounts = append $mounts (dict "name" "mainstay-server-certificate" "mountPath" "/etc/redis-tls" "readOnly" true) }}
+  {{- if $tls.secret }}
+  {{- $mounts = append $mounts (dict "name" "mainstay-server-tls" "mountPath" "/etc/redis-tls" "readOnly" true) }}
   {{- end }}
   {{- $mounts = concat $mounts $copies.mounts $storage.mounts }}
   {{- $env := list (dict "name" "MAINSTAY_REDIS_DATA_DIR" "value" (include "redis.dataDir" .)) }}
+  {{- $env = concat $env (include "mainstay.serverTls.env" (dict "root" . "section" "redis" "parameters" (include "redis.tlsParameters" . | fromJson)) | fromJsonArray) }}
   {{- /* Not in the file: a running agent of an older version would refuse it. Without a limit Kubernetes would tell the node's memory. */}}
   {{- if include "redis.memoryLimit" . }}
   {{- $limit := dict "containerName" "redis" "resource" "limits.memory" "divisor" "1" }}
   {{- $env = append $env (dict "name" "MAINSTAY_REDIS_MEMORY_LIMIT" "valueFrom" (dict "resourceFieldRef" $limit)) }}
   {{- end }}
-  {{- include "mainstay.agent.container" (dict "root" . "copiesSecrets" $copiesSecrets "databasePort" 6379 "mounts" $mounts "agentPort" (include "redis.agentPort" . | fromJson)
+  {{- include "mainstay.agent.container" (dict "root" . "copiesSecrets" $copiesSecrets "serverTls" $tls "databasePort" 6379 "mounts" $mounts "agentPort" (include "redis.agentPort" . | fromJson)
     "env" $env) | nindent 2 }}
 containers:
   - name: redis
@@ -95,8 +97,9 @@ containers:
     {{- . | nindent 4 }}
     {{- end }}
     ports:
-      - {name: tcp-redis, containerPort: 6379, protocol: TCP}
-      {{- if .Values.redis.tls.existingSecret }}
+      {{- /* Services resolve the name for each pod, so they reach old and new ones while tls.required changes. */}}
+      - {name: tcp-redis, containerPort: {{ ternary 6379 (int .Values.redis.tls.port) (not $tls.required) }}, protocol: TCP}
+      {{- if and $tls.secret (not $tls.required) }}
       - {name: tcp-redis-tls, containerPort: {{ int .Values.redis.tls.port }}, protocol: TCP}
       {{- end }}
     # No probes: the agent knows more than a probe could, and none may restart a server that loads its data.
@@ -109,8 +112,8 @@ containers:
       {{- include "mainstay.shim.volumeMounts" . | nindent 6 }}
       - {name: data, mountPath: {{ $dataMount }}}
       - {name: socket, mountPath: /run/redis}
-      {{- if .Values.redis.tls.existingSecret }}
-      - {name: redis-tls, mountPath: /etc/redis-tls, readOnly: true}
+      {{- if $tls.secret }}
+      - {name: mainstay-server-tls, mountPath: /etc/redis-tls, readOnly: true}
       {{- end }}
       {{- with .Values.extraVolumeMounts }}
       {{- toYaml . | nindent 6 }}
@@ -120,7 +123,7 @@ containers:
   {{- end }}
 volumes:
   {{- include "mainstay.shim.volumes" . | nindent 2 }}
-  {{- include "mainstay.agent.volumes" . | nindent 2 }}
+  {{- include "mainstay.agent.volumes" (dict "root" . "copiesSecrets" $copiesSecrets) | nindent 2 }}
   - name: password-secret
     secret: {secretName: {{ include "redis.replicationSecret" . | quote }}, defaultMode: 0440, items: [{key: {{ .Values.redis.existingSecret | empty | ternary "password" .Values.redis.existingSecretKey | quote }}, path: replication}]}
   - name: passwords
@@ -134,12 +137,8 @@ volumes:
   - name: sentinel
     secret: {secretName: {{ .Values.sentinel.existingSecret | quote }}, defaultMode: 0440, items: [{key: {{ .Values.sentinel.existingSecretKey | quote }}, path: passwords}]}
   {{- end }}
-  {{- with .Values.redis.tls.existingSecret }}
-  - name: redis-tls
-    secret: {secretName: {{ . | quote }}, defaultMode: 0440}
-  {{- /* The agent verifies the other members' servers by the CA, and gets no key. Optional: redis.parameters may name another CA. */}}
-  - name: mainstay-server-certificate
-    secret: {secretName: {{ . | quote }}, defaultMode: 0440, optional: true, items: [{key: tls.crt, path: tls.crt}, {key: ca.crt, path: ca.crt}]}
+  {{- with include "mainstay.serverTls.volume" $tls }}
+  {{- . | nindent 2 }}
   {{- end }}
   {{- with $source }}
   - name: source

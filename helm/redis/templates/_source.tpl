@@ -61,7 +61,7 @@ The outside server that the cluster may follow. The values only name it: the age
 {{- end -}}
 
 {{- define "redis.source.network" -}}
-{{- $served := ternary (list 6379) (list 6379 .Values.redis.tls.port) (empty .Values.redis.tls.existingSecret) -}}
+{{- $served := prepend (include "redis.tlsPorts" . | fromJsonArray) 6379 -}}
 {{- include "mainstay.source.network" (dict "root" . "service" (include "redis.source.service" . | fromJson) "served" $served "ports" (include "redis.source" . | fromJson).ports) -}}
 {{- end -}}
 

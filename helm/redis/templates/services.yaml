@@ -1,3 +1,2 @@
-{{- $tls := .Values.redis.tls -}}
-{{- $more := ternary (list (dict "name" "tcp-redis-tls" "port" $tls.port)) list (not (empty $tls.existingSecret)) -}}
+{{- $more := include "redis.tlsServicePorts" . | fromJsonArray -}}
 {{- include "mainstay.services" (dict "root" . "port" 6379 "portName" "tcp-redis" "appProtocol" "tcp" "ports" $more "memberPorts" $more "source" (include "redis.source.service" . | fromJson) "agentPort" (include "redis.agentPort" . | fromJson)) }}

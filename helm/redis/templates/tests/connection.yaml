@@ -7,6 +7,10 @@
 {{- define "redis.testScript" -}}
 {{- $tested := include "redis.tested" . | fromJson -}}
 {{- $anyPort := ternary .Values.service.any.port .Values.service.primary.port .Values.service.any.enabled -}}
+{{- $tls := "" -}}
+{{- if (.Values.tls | default dict).required -}}
+{{- $tls = print "--tls --cacert /etc/tls/ca.crt " (ternary "--cert /etc/tls/tls.crt --key /etc/tls/tls.key " "" .Values.redis.tls.clientCertificates) -}}
+{{- end -}}
 PATH={{ .Values.image.binDir }}:$PATH
 {{ include "mainstay.test.again" . }}
 {{- if and $tested.name (ne (toString $tested.user.password) "false") }}
@@ -14,7 +18,7 @@ REDISCLI_AUTH=$(sed -n 1p /etc/mainstay/user/password)
 VALKEYCLI_AUTH=$REDISCLI_AUTH
 export REDISCLI_AUTH VALKEYCLI_AUTH
 {{- end }}
-ask() { timeout 3 {{ include "redis.engine" . }}-cli -h "$1" -p "$2" {{ with $tested.name }}--user {{ . }} {{ end }}"$3" "$4" ${5:+"$5"} 2>&1; }
+ask() { timeout 3 {{ include "redis.engine" . }}-cli -h "$1" -p "$2" {{ $tls }}{{ with $tested.name }}--user {{ . }} {{ end }}"$3" "$4" ${5:+"$5"} 2>&1; }
 primary() { ask "$PRIMARY" {{ int .Values.service.primary.port }} "$@"; }
 any() { ask "$ANY" {{ int $anyPort }} "$@"; }
 {{- $source := (.Values.source | default dict).address }}
@@ -61,5 +65,7 @@ again answers any
 {{- if (.Values.source | default dict).address -}}
 {{- $env = append $env (dict "name" "LEADER" "value" (printf "%s.%s.svc" (include "mainstay.serviceName" (dict "root" . "key" "source")) .Release.Namespace)) -}}
 {{- end -}}
+{{- $tls := include "redis.tls" . | fromJson -}}
+{{- $files := and $tls.required (dict "secret" $tls.secret "keys" (ternary (list "ca.crt" "tls.crt" "tls.key") (list "ca.crt") .Values.redis.tls.clientCertificates)) -}}
 {{- include "mainstay.test" (dict "root" . "image" (include "redis.image" .) "pullPolicy" .Values.image.pullPolicy "script" (include "redis.testScript" .)
-  "secret" $secret "env" $env) }}
+  "secret" $secret "env" $env "tls" $files) }}
