@@ -8,6 +8,8 @@ Parts (choose with --only, default all):
   idle     memory and CPU of an agent beside a node of a cluster of three that does nothing
   outage   three nodes with their agents; a publisher that waits for each confirm and a consumer that acknowledges by hand, which go to the next
            node after an error: for how long each had nothing, fault by fault; whether a confirmed message is missing
+
+--compare-tls runs idle and outage on a cluster with plain links and on one with TLS, prints both, and writes nothing.
 """
 import argparse
 import datetime
@@ -22,8 +24,10 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import marks  # noqa: E402
+import pki  # noqa: E402
 import procs  # noqa: E402
 from rabbit_agents import RabbitAgents  # noqa: E402
+from rabbit_beside import Beside  # noqa: E402
 from rabbit_load import Load  # noqa: E402
 from rabbit_servers import Servers, sbin, wait  # noqa: E402
 from rabbit_tool import Tool  # noqa: E402
@@ -122,10 +126,10 @@ class Faults:
         """A node that leads a queue."""
         at = self.load.account()["publisher_at"]
         pods = [p for p in self.agents.pods if (p.node.port == at) == with_publisher]
-        with Tool(self.agents.pods[0].node) as t:
-            t.ask("rebalance")
-            time.sleep(3)
-            leaders = {q["leader"] for q in t.get("queues")}
+        node = self.agents.pods[0].node
+        node.eval('rabbit_amqqueue:rebalance(all, ".*", ".*").')
+        time.sleep(3)
+        leaders = node.eval("[amqqueue:get_pid(Q) || Q <- rabbit_amqqueue:list_by_type(rabbit_quorum_queue)].")
         self.load.mark()
         return next((p for p in pods if p.node.name in leaders), pods[0])
 
@@ -205,6 +209,29 @@ def outage(o, agents):
             *(f"| {title} | {cells(seen[name])} |" for name, title in STEPS)], account["lost_count"]
 
 
+class WithCertificate(Beside):
+    @property
+    def admin(self) -> str:
+        return "unix:" + os.path.join(self.run_dir, "admin.sock")
+
+
+def cluster(scratch: procs.Scratch, tls: bool | None) -> RabbitAgents:
+    """Unless `tls` is None the agents have certificates, so that only the brokers' links differ."""
+    agents = RabbitAgents(scratch, make=Beside if tls is None else WithCertificate)
+    authority = pki.Authority(os.path.join(agents.servers.dir, "ca"), "ca")
+    for pod in agents.pods:
+        pod.overrides["rabbitmq/probe_interval"] = "5s"  # its default
+        if tls is not None:
+            secret = pki.Secret(os.path.join(pod.home, "tls"), pod.own)
+            secret.write(authority.issue(secret.folder, pod.name, "agent.shop.mainstay"))
+            pod.overrides.update({"tls": {**secret.config(), "database": tls}, "listen/admin": pod.admin})
+    agents.start()
+    agents.wait_healthy()
+    agents.pods[0].add_user()
+    wait("the links are as asked", lambda: ["tls" in m["link"].lower() for m in agents.pods[0].status()["members"] if m.get("link")] == [bool(tls)] * 2)
+    return agents
+
+
 def main():
     p = argparse.ArgumentParser(prog="./dev bench --engine rabbitmq", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--only", action="append", choices=PARTS, help="this part; may be repeated")
@@ -213,30 +240,28 @@ def main():
     p.add_argument("--idle", type=int, default=60, metavar="SECONDS", help="how long the idle agents are watched (default 60)")
     p.add_argument("--runs", type=int, default=1, help="of each fault (default 1)")
     p.add_argument("--no-write", action="store_true", help="leave docs/BENCHMARKS.md alone")
+    p.add_argument("--compare-tls", action="store_true", help="without and with TLS between the brokers")
     o = p.parse_args()
     parts, told, lost = o.only or PARTS, {}, 0
     procs.unwind_on_signals()
     scratch = procs.Scratch(prefix="mainstay-rabbit-")
     try:
-        if "check" in parts:
+        if "check" in parts and not o.compare_tls:
             told["check"] = check(o, scratch)
         if "idle" in parts or "outage" in parts:
-            agents = RabbitAgents(scratch)
-            for pod in agents.pods:
-                pod.overrides["rabbitmq/probe_interval"] = "5s"  # its default
-            agents.start()
-            agents.wait_healthy()
-            agents.pods[0].add_user()
-            if "idle" in parts:
-                told["idle"] = idle(o, agents)
-            if "outage" in parts:
-                told["outage"], lost = outage(o, agents)
-            agents.close()
+            for tls, suffix in ((False, ", plain text"), (True, ", TLS")) if o.compare_tls else ((None, ""),):
+                agents = cluster(scratch, tls)
+                if "idle" in parts:
+                    told["idle" + suffix] = idle(o, agents)
+                if "outage" in parts:
+                    told["outage" + suffix], missing = outage(o, agents)
+                    lost += missing
+                agents.close()
     finally:
         scratch.close()
     for part, lines in told.items():
-        out("\n".join(["", *lines]))
-        if not o.no_write:
+        out("\n".join(["", f"{part}:", *lines]))
+        if not o.no_write and not o.compare_tls:
             begin, end = MARKS[part]
             marks.put(TEXT_FILE, begin, end, "\n".join([begin, *lines, end]))
     return 1 if lost else 0

@@ -150,9 +150,6 @@ class Checker {
     }
     if (t.database() && !some)
       add_("tls.database", "true", "has no certificate", "set tls.ca, tls.cert and tls.key as well");
-    if (!EngineOf(m_).has_primary && (t.required() || t.database()))
-      add_(t.required() ? "tls.required" : "tls.database", "true", "is only for PostgreSQL and Redis",
-           "remove it");
     if (!t.peer_name().empty() && !IsDns(t.peer_name(), 253, true))
       add_("tls.peer_name", t.peer_name(), "is not a DNS name", "use at most 253 of a-z, 0-9, - and .");
   }

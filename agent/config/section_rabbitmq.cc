@@ -40,6 +40,24 @@ void Places(const v1::Rabbitmq& r, const AddProblem& add) {
     add("rabbitmq.bind", r.bind(), "is not an IP address", "write one, as 127.0.0.1, 0.0.0.0 or ::");
 }
 
+void CheckBrokerTls(const v1::AgentConfig& m, const AddProblem& add) {
+  const v1::Rabbitmq& r = m.rabbitmq();
+  Port("rabbitmq.tls_port", r.tls_port(), true, add);
+  if (r.tls_port() != 0 && r.tls_port() == r.port())
+    add("rabbitmq.tls_port", absl::StrCat(r.tls_port()), "is also rabbitmq.port", "give another port");
+  if (!r.tls_dir().empty())
+    CheckAbsolute("rabbitmq.tls_dir", r.tls_dir(), "the directory of the broker's certificate", add);
+  if (!m.tls().required()) return;
+  if (r.tls_dir().empty() && !OffersMemberFiles(m))
+    add("tls.required", "true", "needs a certificate for the links between brokers",
+        "set tls.cert or rabbitmq.tls_dir, or remove this setting");
+  for (const auto& [name, value] : r.parameters()) {
+    if (rabbitmq::OpensPlainListener(name, value))
+      add(absl::StrCat("rabbitmq.parameters.", name), value, "opens a port in plain text",
+          "remove it; the TLS listener takes all addresses, unless you configure it");
+  }
+}
+
 void Probe(const v1::Rabbitmq& r, const AddProblem& add) {
   if (!r.probe_user_file().empty() || !r.probe_password_file().empty()) {
     CheckAbsolute("rabbitmq.probe_user_file", r.probe_user_file(), "the file of the probe's user as well",
@@ -112,6 +130,7 @@ void RefuseUnusedBackupSettings(const v1::AgentConfig& m, const AddProblem& add)
 void CheckRabbitmq(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Rabbitmq& r = m.rabbitmq();
   Places(r, add);
+  CheckBrokerTls(m, add);
   Probe(r, add);
   Definitions(r, add);
   RefuseUnusedBackupSettings(m, add);
@@ -144,6 +163,7 @@ RabbitmqConfig ToRabbitmq(const v1::Rabbitmq& r) {
   out.dist_port = static_cast<uint16_t>(r.dist_port());
   out.epmd_port = static_cast<uint16_t>(r.epmd_port());
   out.prometheus_port = static_cast<uint16_t>(r.prometheus_port());
+  out.ipv6 = r.ipv6();
   out.cookie_file = r.cookie_file();
   out.parameters = {r.parameters().begin(), r.parameters().end()};
   out.plugins = {r.plugins().begin(), r.plugins().end()};
@@ -177,9 +197,25 @@ std::string NodeOf(const v1::ExpectedMember& member) {
   return absl::StrCat("rabbit@", peer.substr(0, peer.rfind(':')));
 }
 
+void ConvertBrokerTls(const v1::Rabbitmq& r, Config* config) {
+  RabbitmqConfig& out = config->rabbitmq;
+  out.tls = config->database_tls;
+  out.tls_name = config->tls.peer_name;
+  if (const std::string& dir = r.tls_dir(); !dir.empty()) {
+    out.tls = {dir + "/ca.crt", dir + "/tls.crt", dir + "/tls.key", out.tls.required};
+    out.tls_name = absl::StrCat("server.", config->cluster, ".mainstay");
+  }
+  out.tls_port = static_cast<uint16_t>(r.tls_port());
+  // With another port, the machine may have several brokers.
+  if (out.tls_port == 0 && (out.port == 5672 || out.tls.required)) out.tls_port = 5671;
+  out.tls_bind = out.bind;
+  if (out.tls.required) out.bind = absl::StrContains(out.bind, ':') ? "::1" : "127.0.0.1";  // for the probe
+}
+
 void ConvertRabbitmq(const v1::AgentConfig& m, Config* config) {
   config->rabbitmq = ToRabbitmq(m.rabbitmq());
   if (&SectionOf(*config->engine) != &kRabbitmqSection) return;
+  ConvertBrokerTls(m.rabbitmq(), config);
   auto other = config->members.begin();  // in the message's order, without this member
   for (const auto& member : m.members()) {
     if (member.name() != m.name()) (other++)->node = NodeOf(member);
@@ -187,11 +223,11 @@ void ConvertRabbitmq(const v1::AgentConfig& m, Config* config) {
 }
 
 void WarnOfRabbitmq(const Config& config, std::vector<std::string>* out) {
-  if (const std::string& peer = config.settings.self.peer_address; absl::StartsWith(peer, "["))
-    out->push_back(
-        absl::StrCat("advertise.peer = ", peer,
-                     " is an IPv6 address, and brokers find each other by IPv4 "
-                     "(unless they run with -proto_dist inet6_tcp); give this member an IPv4 address."));
+  if (const std::string& peer = config.settings.self.peer_address;
+      absl::StartsWith(peer, "[") && !config.rabbitmq.ipv6)
+    out->push_back(absl::StrCat("advertise.peer = ", peer,
+                                " is an IPv6 address, and brokers find each other by IPv4; set rabbitmq.ipv6 "
+                                "on all members, or give this one an IPv4 address."));
   WarnOfUnits("rabbitmq", config.rabbitmq.parameters,
               {{"vm_memory_high_watermark.absolute", kMb, 1, " bytes", "MB"}}, out);
 }

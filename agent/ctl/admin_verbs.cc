@@ -159,6 +159,8 @@ class Run {
       if (reply->status() != v1::ADMIN_STATUS_DONE) return Declined(*reply);
       question = QuoteDryRun(reply->message()) + question;
     }
+    if (StopsAllBrokers(command_) && !common_.yes && !program_.in_is_terminal)
+      return Say(kExitRefused, question + " Add --yes to confirm; nothing was done");
     const std::string typed = CanLoseData(command_) ? cluster_.best->cluster() : "";
     const MonoTime asked = BootClock().Now();
     if (!Confirmed(question, typed, common_, program_))

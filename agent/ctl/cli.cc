@@ -145,6 +145,10 @@ int Dispatch(CommandLine p, const Program& program) {
     *program.err << "mainstay: " << std::string(status.message()) << "\n";
     return kExitUsage;
   }
+  if (p.enable && p.disable) {
+    *program.err << "mainstay broker tls: give either --enable or --disable\n";
+    return kExitUsage;
+  }
   if (p.is_admin) return ChangeCluster(std::move(p), program);
   if (p.verb == "clusters")
     return RunOrWatch(p, program, [&p](const Program& to) { return ShowClusters(p.common, to); });

@@ -99,6 +99,20 @@ v1::MemberStatus OwnRow(const v1::Status& s) {
   return row;
 }
 
+// Each broker has links to all others. One that is plain decides.
+void MergeBrokerLinks(Cluster* cluster) {
+  for (const auto& [name, known] : cluster->members) {
+    if (known.own == nullptr || !known.own->has_broker()) continue;
+    for (const auto& seen : known.own->members()) {
+      if (seen.link() == v1::LINK_UNSPECIFIED) continue;
+      for (const std::string& end : {name, seen.name()}) {
+        v1::MemberStatus& row = cluster->members[end].row;
+        if (row.link() != v1::LINK_PLAIN) row.set_link(seen.link());
+      }
+    }
+  }
+}
+
 void Merge(Cluster* cluster) {
   for (const auto& row : cluster->best->members()) {
     auto& known = cluster->members[row.name()];
@@ -128,6 +142,7 @@ void Merge(Cluster* cluster) {
     known.own = &*a.status;
     if (a.status->member() == cluster->leader) cluster->leader_answers = true;
   }
+  MergeBrokerLinks(cluster);
   for (const Answer& a : cluster->answers) {
     if (a.status.ok()) continue;
     for (auto& [name, known] : cluster->members) {

@@ -57,6 +57,11 @@ std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::stri
   if (command.verb == AdminVerb::kPrepareRestore) return RestoreQuestion(command.time_ms);
   if (command.verb == AdminVerb::kBroker && command.task == rpc::BrokerTask::kEnableFlags)
     return "Enable all stable feature flags? You cannot roll back to the version before the upgrade.";
+  if (StopsAllBrokers(command))
+    return absl::StrCat("Stop ALL brokers, and start them ",
+                        command.task == rpc::BrokerTask::kEnableTls ? "with" : "without",
+                        " TLS between them? No client is served until they are back. Transient queues and "
+                        "messages are lost; persistent messages in durable queues stay.");
   const rpc::VerbRow& row = rpc::RowOf(command.verb);
   // Without the flag the primary refuses, and says why.
   if (command.verb == AdminVerb::kUndoUpgrade) return command.accept_loss ? row.question : "";
@@ -73,6 +78,11 @@ std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::stri
 
 bool CanLoseData(const rpc::AdminCommand& command) {
   return rpc::RowOf(command.verb).deletes_data || command.accept_loss;
+}
+
+bool StopsAllBrokers(const rpc::AdminCommand& command) {
+  return command.verb == AdminVerb::kBroker &&
+         (command.task == rpc::BrokerTask::kEnableTls || command.task == rpc::BrokerTask::kDisableTls);
 }
 
 bool QuotesDryRun(const rpc::AdminCommand& command, const CommonFlags& common, const Program& program) {

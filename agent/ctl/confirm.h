@@ -17,6 +17,8 @@ std::string ConfirmationPrompt(const rpc::AdminCommand& command, const std::stri
 std::string RestoreQuestion(int64_t time_ms);
 // True if the command can lose data; the user must then type the cluster's name to confirm it.
 bool CanLoseData(const rpc::AdminCommand& command);
+// True if a script must confirm the command with --yes.
+bool StopsAllBrokers(const rpc::AdminCommand& command);
 // True if the question for `command` will be asked and must begin with the answer of its dry run, which says
 // how recent the cluster's data are.
 bool QuotesDryRun(const rpc::AdminCommand& command, const CommonFlags& common, const Program& program);

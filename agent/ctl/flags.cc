@@ -101,7 +101,7 @@ void AddUpgradeOptions(Grammar* app, CommandLine* p) {
 // `mainstay broker ...`, for RabbitMQ's definitions. Those that need a broker go to the maintenance leader.
 void AddBroker(Grammar* root, CommandLine* p) {
   using rpc::BrokerTask;
-  Grammar* broker = root->AddVerb("broker", "manage RabbitMQ's topology, definitions and feature flags");
+  Grammar* broker = root->AddVerb("broker", "manage RabbitMQ's topology, definitions, feature flags and TLS");
   const auto add = [&](const char* name, const char* help, BrokerTask task, BrokerTask with_flag) {
     Grammar* app = broker->AddVerb(name, help);
     AddAdmin(app, p, rpc::RowOf(rpc::AdminVerb::kBroker));
@@ -109,6 +109,7 @@ void AddBroker(Grammar* root, CommandLine* p) {
       p->is_admin = true;
       p->command.verb = rpc::AdminVerb::kBroker;
       p->command.task = (p->apply || p->enable) && !p->common.dry_run ? with_flag : task;
+      if (p->disable && !p->common.dry_run) p->command.task = BrokerTask::kDisableTls;
     };
     if (task != with_flag) app->Add("--dry-run", &p->common.dry_run, "only list, change nothing");
     return app;
@@ -124,6 +125,10 @@ void AddBroker(Grammar* root, CommandLine* p) {
       .Required();
   add("flags", "list stable feature flags that are disabled", BrokerTask::kFlags, BrokerTask::kEnableFlags)
       ->Add("--enable", &p->enable, "enable them, once all members are upgraded; cannot be undone");
+  Grammar* tls =
+      add("tls", "show or switch TLS between the brokers", BrokerTask::kTls, BrokerTask::kEnableTls);
+  tls->Add("--enable", &p->enable, "stop all brokers at once, and start them with TLS");
+  tls->Add("--disable", &p->disable, "stop all brokers at once, and start them without TLS");
 }
 
 void AddCerts(Grammar* root, CommandLine* p) {

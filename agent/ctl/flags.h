@@ -45,7 +45,8 @@ struct CommandLine {
   LogFlags logs;
   EditFlags edit;
   bool apply = false;         // of broker topology
-  bool enable = false;        // of broker flags
+  bool enable = false;        // of broker flags and broker tls
+  bool disable = false;       // of broker tls
   std::string restored_file;  // of broker restore
   std::string plan;
   CertsFlags certs;

@@ -33,6 +33,7 @@ constexpr const char* kExamples[] = {
     "broker fetch --to definitions.json",
     "broker restore definitions.json",
     "broker flags",
+    "broker tls --enable",
     "backup",
     "backup --full",
     "backup list",

@@ -15,7 +15,8 @@ std::string LinksLine(const Cluster& cluster) {
       {v1::LINK_TLS, "TLS"}, {v1::LINK_PLAIN, "plain text"}, {v1::LINK_UNSPECIFIED, "unknown"}};
   std::map<v1::Link, std::vector<std::string>> replicas;
   for (const auto& [name, known] : cluster.members) {
-    if (name != cluster.leader && !known.row.held()) replicas[known.row.link()].push_back(name);
+    if ((name != cluster.leader || cluster.best->has_broker()) && !known.row.held())
+      replicas[known.row.link()].push_back(name);
   }
   if (!replicas.contains(v1::LINK_TLS) && !replicas.contains(v1::LINK_PLAIN)) return "";
   std::vector<std::string> parts;

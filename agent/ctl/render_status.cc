@@ -305,7 +305,7 @@ std::string RenderBrokers(const Cluster& cluster, bool colours, bool wide) {
     for (const std::string& u : known.own->broker().upkeep())
       absl::StrAppend(&out, "Definitions ", Wrap(Printable(u), 12), "\n");
   }
-  out += PlacementLines(cluster) + RestartLines(cluster);
+  out += LinksLine(cluster) + PlacementLines(cluster) + RestartLines(cluster);
   for (const std::string& w : cluster.warnings) {
     absl::StrAppend(&out, Paint("Warning     ", Colour::kYellow, colours), Wrap(Printable(w), 12), "\n");
   }

@@ -54,6 +54,15 @@ rabbitmq::Settings SettingsOf(const Config& config) {
   return {config.rabbitmq.parameters, config.rabbitmq.plugins};
 }
 
+rpc::AdminAnswer DescribeTls(const NodeView& node) {
+  const std::optional<bool> tls = node.links.started_with_tls;
+  if (!tls.has_value())
+    return {election::AdminStatus::kFailed, "this member's broker does not run; see `mainstay status`"};
+  return {election::AdminStatus::kDone,
+          absl::StrCat("TLS between brokers is ", *tls ? "on; --disable" : "off; --enable",
+                       " changes that by stopping all brokers at once")};
+}
+
 // It is a part itself: the broker's node. Members are destroyed in reverse order, so callers are declared last.
 class RabbitAgent final : public Agent, private Part {
  public:
@@ -106,7 +115,7 @@ class RabbitAgent final : public Agent, private Part {
 // Without other members there is nothing to agree on, and no lock is needed.
 absl::Status RabbitAgent::BuildMaintenance() {
   if (config_.members.empty()) {
-    maintenance_ = std::make_unique<StandaloneNode>(&loop_);
+    maintenance_ = std::make_unique<StandaloneNode>(&loop_, config_.rabbitmq);
     return absl::OkStatus();
   }
   ClusteredNode::Parts parts;
@@ -314,7 +323,11 @@ void RabbitAgent::CheckResources() {
 // ---- admin requests ----
 
 void RabbitAgent::Submit(const rpc::AdminCommand& command, std::function<void(rpc::AdminAnswer)> done) {
-  if (command.verb == rpc::AdminVerb::kBroker) return definitions_manager_->Submit(command, std::move(done));
+  if (command.verb == rpc::AdminVerb::kBroker) {
+    if (command.task == rpc::BrokerTask::kTls) return done(DescribeTls(*node_->View()));
+    if (command.task != rpc::BrokerTask::kEnableTls && command.task != rpc::BrokerTask::kDisableTls)
+      return definitions_manager_->Submit(command, std::move(done));
+  }
   if (command.verb != rpc::AdminVerb::kReload) {
     // Publish first, so that a status query after the answer shows the request.
     return maintenance_->Submit(command, [this, done = std::move(done)](rpc::AdminAnswer answer) {

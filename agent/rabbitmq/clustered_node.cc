@@ -100,6 +100,10 @@ std::vector<std::string> WorkSentences(const MaintainerStatus& s) {
     if (m.repair) out.push_back(absl::StrCat("repairing ", m.repair->name, ", ", StepText(m.repair->step)));
     if (m.token) out.push_back(absl::StrCat("restart of ", m.token->name, ": ", ToString(m.token->phase)));
     if (m.removal) out.push_back(absl::StrCat("removing ", m.removal->name, ", ", StepText(m.removal->step)));
+    if (m.tls_switch)
+      out.push_back(absl::StrCat(
+          "restart of all brokers ", m.tls.value_or(false) ? "with" : "without", " TLS, step ",
+          m.tls_switch == rabbitmq::cluster::TlsSwitch::kStop ? "1 of 2: stopping" : "2 of 2: starting"));
     if (m.force_boot) out.push_back(absl::StrCat("forced boot of ", m.force_boot->name));
   }
   if (!s.sentence.empty()) out.push_back(absl::StrCat("leader: ", s.sentence));
@@ -121,6 +125,7 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
   o.members = MembersOf(config_);
   o.data_dir = config_.rabbitmq.data_dir;
   o.metadata_path = config_.rabbitmq.data_dir + ".mainstay";
+  o.settings.tls_required = config_.rabbitmq.tls.required;
   o.elector = ElectorOf(config_);
   // `loop` outlives the maintainer's thread: End joins that thread, or abandons it as the process exits.
   o.log = [this](const char* row, const std::string& sentence) {
@@ -134,8 +139,7 @@ rabbitmq::cluster::MaintainerOptions ClusteredNode::MakeOptions() {
 
 void ClusteredNode::Begin(NodeControl* node) {
   node_ = node;
-  broker_ =
-      std::make_unique<ShimBroker>(parts_.loop, node, config_.shim_socket, config_.rabbitmq.stop_timeout);
+  broker_ = std::make_unique<ShimBroker>(parts_.loop, node, config_.shim_socket, config_.rabbitmq);
   maintainer_ = std::make_shared<rabbitmq::cluster::Maintainer>(
       MakeOptions(),
       rabbitmq::cluster::Maintainer::Ports{parts_.stores.lock.get(), parts_.stores.plan_store.get(),
@@ -236,18 +240,26 @@ void ClusteredNode::Submit(const rpc::AdminCommand& command, std::function<void(
   if (const char* accepted = reinitialize ? nullptr : SubmitLocalRequest(command))
     return done({AdminStatus::kAccepted, accepted});
   const bool force = command.verb == rpc::AdminVerb::kFailover;
-  if (!force && !reinitialize && command.verb != rpc::AdminVerb::kForget)
+  const bool switches_tls = command.verb == rpc::AdminVerb::kBroker;
+  if (!force && !reinitialize && !switches_tls && command.verb != rpc::AdminVerb::kForget)
     return done(
         {AdminStatus::kRefused, absl::StrCat("RabbitMQ has no primary: ", rpc::ToString(command.verb),
                                              " does not apply; use restart, fence (drain), unfence, reinit, "
                                              "forget, failover --accept-loss (a forced boot) or reload")});
   if (!s.cluster_plan || s.cluster_plan->cluster_id.empty())
-    return done({AdminStatus::kRefused, "the cluster has not formed yet: nothing to remove or reinitialize"});
+    return done(
+        {AdminStatus::kRefused, "the cluster has not formed yet: nothing to remove, reinitialize or switch"});
   if (!s.leading)
     return done({AdminStatus::kRefused,
                  s.leader.empty()
                      ? "there is no maintenance leader now: try again in a few seconds"
                      : absl::StrCat("this member is not the maintenance leader: ask ", s.leader)});
+  if (switches_tls) {
+    const bool tls = command.task == rpc::BrokerTask::kEnableTls;
+    if (!s.cluster_plan->tls_switch && s.cluster_plan->tls.value_or(false) == tls && s.facts.tls == tls)
+      return done({AdminStatus::kDone, "nothing to change"});
+    return AskLeader({.kind = tls ? Request::Kind::kEnableTls : Request::Kind::kDisableTls}, std::move(done));
+  }
   if (force && !command.accept_loss)
     return done(
         {AdminStatus::kRefused,
@@ -326,7 +338,7 @@ void ClusteredNode::WriteMetrics(metrics::Writer& w) {
   w.Sample({{"work", "founding"}}, m.bootstrap ? 1 : 0);
   w.Sample({{"work", "removal"}}, m.removal ? 1 : 0);
   w.Sample({{"work", "repair"}}, m.repair ? 1 : 0);
-  w.Sample({{"work", "restart"}}, m.token ? 1 : 0);
+  w.Sample({{"work", "restart"}}, m.token || m.tls_switch ? 1 : 0);
   w.Family("mainstay_rabbitmq_maintenance_trouble", metrics::Type::kGauge,
            "1 if the last maintenance step here failed, or the saved plan cannot be read.");
   w.Sample(maintainer_ == nullptr || !s.trouble.empty() ? 1 : 0);

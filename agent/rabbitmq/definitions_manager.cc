@@ -100,6 +100,11 @@ DefinitionsManager::Result DefinitionsManager::Work(const Job& job) {
     case BrokerTask::kEnableFlags:
       out = OfFlags(job, job.task == BrokerTask::kEnableFlags);
       break;
+    case BrokerTask::kTls:
+    case BrokerTask::kEnableTls:
+    case BrokerTask::kDisableTls:
+      out.status = absl::InternalError("this task is one of cluster maintenance");
+      break;
   }
   if (!out.status.ok()) out.answer = Answer(out.status);
   out.task = job.task;

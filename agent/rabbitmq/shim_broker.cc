@@ -14,20 +14,26 @@ constexpr Duration kStart = std::chrono::seconds(10);  // to write the files and
 
 }  // namespace
 
-ShimBroker::ShimBroker(Loop* loop, NodeControl* node, const std::string& socket, Duration stop_patience)
+ShimBroker::ShimBroker(Loop* loop, NodeControl* node, const std::string& socket, const RabbitmqConfig& config)
     : loop_(loop),
       node_(std::make_shared<std::atomic<NodeControl*>>(node)),
-      stop_patience_(stop_patience),
+      stop_patience_(config.stop_timeout),
+      data_dir_(config.data_dir),
+      tls_(config),
       shim_(socket) {}
 
 absl::StatusOr<rabbitmq::cluster::BrokerControl::Process> ShimBroker::GetProcess() {
   MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(BootClock().Now() + kGetState));
   pause_.Saw(state.running(), BootClock().Now());
+  MAINSTAY_ASSIGN_OR_RETURN(const rabbitmq::Distribution last, rabbitmq::LastDistribution(data_dir_));
+  tls_.Refresh(last.tls);
+  Process out{.running = state.running(), .tls = last.tls, .tls_obstacle = tls_.Obstacle(state.flags)};
+  if (!out.running) return out;
   // The run's id does not change when only the agent restarts.
-  if (!state.running()) return Process{};
+  out.start = absl::StrCat(absl::Hex(state.nonce), "-", state.starts);
   const NodeControl* const node = *node_;
-  return Process{true, absl::StrCat(absl::Hex(state.nonce), "-", state.starts),
-                 node != nullptr && !node->View()->restart_obstacle.empty()};
+  out.cookie_unsettled = node != nullptr && !node->View()->restart_obstacle.empty();
+  return out;
 }
 
 absl::Status ShimBroker::OnLoop(std::function<void(NodeControl*, NodeControl::Done)> what, Duration timeout) {

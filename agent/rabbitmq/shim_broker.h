@@ -11,6 +11,7 @@
 
 #include "agent/rabbitmq/node/interfaces.h"
 #include "agent/rabbitmq/node/restart_backoff.h"
+#include "agent/rabbitmq/node/tls_copy.h"
 #include "agent/runtime/base/loop.h"
 #include "lib/rabbitmq/cluster/interfaces.h"
 #include "lib/shim/client.h"
@@ -20,7 +21,7 @@ namespace mainstay::agent {
 class ShimBroker : public rabbitmq::cluster::BrokerControl {
  public:
   // `node` is used until Close, and but for its View on the loop alone.
-  ShimBroker(Loop* loop, NodeControl* node, const std::string& socket, Duration stop_patience);
+  ShimBroker(Loop* loop, NodeControl* node, const std::string& socket, const RabbitmqConfig& config);
 
   absl::StatusOr<Process> GetProcess() override;
   // kUnavailable: the broker just exited and the restart backoff has not elapsed.
@@ -34,6 +35,8 @@ class ShimBroker : public rabbitmq::cluster::BrokerControl {
   Loop* const loop_;
   const std::shared_ptr<std::atomic<NodeControl*>> node_;
   const Duration stop_patience_;
+  const std::string data_dir_;
+  TlsCopy tls_;
   shim::Client shim_;
   RestartBackoff pause_;
 };

@@ -202,6 +202,16 @@ bool SetsProtoDist(const Options& o) {
   return true;
 }
 
+bool HasAdvancedConfig(const Options& o) {
+  if (o.engine != Engine::kRabbitmq) return false;
+  constexpr char kVariable[] = "RABBITMQ_ADVANCED_CONFIG_FILE=";
+  const char* path = "/etc/rabbitmq/advanced.config";
+  for (size_t i = 0; i < o.env_count; ++i) {
+    if (strncmp(o.env[i], kVariable, sizeof kVariable - 1) == 0) path = o.env[i] + sizeof kVariable - 1;
+  }
+  return access(path, F_OK) == 0;
+}
+
 void AddProtoDist(const Options& o, const char** env) {
   if (!SetsProtoDist(o)) return;
   constexpr char kMark[] = "# proto_dist ";

@@ -17,6 +17,7 @@ const char* ExcuseReusedPid(const Options& o, shim::wire::Mode mode);
 
 // Whether the agent may choose the transport between RabbitMQ's brokers: the user's arguments do not.
 bool SetsProtoDist(const Options& o);
+bool HasAdvancedConfig(const Options& o);
 // In a child. Adds the agent's arguments for that transport to `env`, a copy of the options' environment, if
 // rabbitmq.conf asks for them (lib/rabbitmq/conf/distribution.h).
 void AddProtoDist(const Options& o, const char** env);

@@ -11,6 +11,7 @@
 #include "agent/shim/environment.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
+#include "lib/shim/wire/advanced_config.h"
 #include "lib/shim/wire/ssl_mode.h"
 
 namespace mainstay::shimd {
@@ -318,6 +319,7 @@ void Shim::FillState(wire::State* out) const {
                (cpu_.computing ? static_cast<uint32_t>(wire::kComputing) : 0U) |
                (shim::SetsSslMode(options_->env) ? wire::kOwnSslMode : wire::kDefaultSslMode);
   if (SetsProtoDist(*options_)) out->flags |= wire::kSetsProtoDist;
+  if (HasAdvancedConfig(*options_)) out->flags |= wire::kHasAdvancedConfig;
   out->tool_id = tool_.id;
   out->last_tool_id = last_tool_.id;
   out->last_tool_end = last_tool_.end;

@@ -104,7 +104,7 @@ rabbitmq:
     keep: 24
     # -- Claim that all members mount (ReadWriteMany). Empty: beside the data of the member that leads; they are lost with its volume.
     existingClaim: ""
-  # TLS for clients of AMQP (5671) and of management (15671).
+  # Another certificate than that of `tls`, only for clients of AMQP (5671) and of management (15671).
   tls:
     # -- Secret with tls.crt and tls.key (cert-manager's have them). A renewed one is picked up by the broker for new connections.
     secretName: ""
@@ -131,6 +131,31 @@ rabbitmq:
   extraEnv: []
   # -- ConfigMaps and Secrets with more of them: [{secretRef: {name: keys}}].
   envFrom: []
+
+# The servers' certificate. Clients are offered it, and the default user's Secret has its CA as ca.crt. The brokers of a new cluster use it with
+# each other; no value changes that later, only `mainstay broker tls`.
+tls:
+  # -- null: true, unless neither the Job nor Helm generates certificates.
+  enabled: null
+  # -- Close the plain ports of AMQP and the plugins. `uri` in the default user's Secret then begins with amqps.
+  required: false
+  # -- Secret with tls.crt, tls.key and ca.crt, valid for server and client authentication and for the name
+  # server.<cluster>.mainstay. For a public certificate, use rabbitmq.tls.secretName. Empty: generated into <cluster>-server-tls.
+  existingSecret: ""
+  # -- Names or IPv4 addresses beside those of the Services and pods, such as a load balancer's. A change keeps the CA, and restarts no pod.
+  names: []
+  # -- Days that a generated one is valid.
+  days: 3650
+  # -- A CronJob renews generated certificates, the agents' too, when a third of their life is left.
+  renew: true
+  certManager:
+    # -- Let cert-manager issue it, into <cluster>-server-cert.
+    enabled: false
+    # -- {name, kind, group} of an issuer that signs private names and fills in ca.crt.
+    issuerRef: {}
+    # -- Lifetime, and how long before expiry it is renewed.
+    duration: 2160h
+    renewBefore: 720h
 
 backup:
   # -- Where the definitions go, each rabbitmq.backup.interval; messages are not backed up. s3://BUCKET/PREFIX?region=REGION,
@@ -201,7 +226,7 @@ service:
     enabled: true
     # -- ClusterIP, NodePort or LoadBalancer.
     type: ClusterIP
-    # -- Its port of AMQP; with rabbitmq.tls.disableNonTLSListeners always 5671. Those of plugins and of TLS are the same as in the pods.
+    # -- Its port of AMQP; with tls.required or rabbitmq.tls.disableNonTLSListeners always 5671. Those of plugins and of TLS are the same as in the pods.
     port: 5672
     # -- Fixed node port for AMQP, for NodePort and LoadBalancer.
     nodePort: null
@@ -217,7 +242,7 @@ service:
     loadBalancerSourceRanges: []
     # -- Cluster or Local.
     externalTrafficPolicy: ""
-# -- The family of the pods' first address: IPv4 alone, so far.
+# -- The family of the pods' first address: IPv4 or IPv6. A rolling upgrade cannot change it.
 ipFamily: IPv4
 
 updateStrategy:

@@ -17,6 +17,12 @@ MAINSTAY_PROBLEM(kBrokerHandshakesFail, "rabbitmq.tls-handshakes", kDatabase, kW
 MAINSTAY_PROBLEM(kBrokerTls, "rabbitmq.tls", kDatabase, kWarning, kLasting,
     "The broker does not serve the certificate in its files",
     "Correct the files and their permissions.")
+MAINSTAY_PROBLEM(kBrokerLinksPlain, "rabbitmq.links-plain", kDatabase, kWarning, kLasting,
+    "The broker's links are plain text, because its certificate is unfit for them or although TLS is required",
+    "Correct what is named, then run `mainstay broker tls --enable`.")
+MAINSTAY_PROBLEM(kBrokerLinkFails, "rabbitmq.link-fails", kMember, kWarning, kLasting,
+    "Another broker's port answers, but fails the TLS handshake",
+    "Check that broker's certificate and version, and remove any proxy between the members.")
 MAINSTAY_PROBLEM(kNoProbeUser, "rabbitmq.no-probe-user", kOther, kRisk, kLasting,
     "No test message is sent",
     "Set `rabbitmq.probe_user_file` and `probe_password_file`.")

@@ -71,7 +71,8 @@ class Rabbitmq(RabbitmqCase):
         # 0440 of root, which is what Kubernetes makes of it, is what the agent takes.
         self.assertEqual(by_name(spec["volumes"], "cookie")["secret"], {"secretName": "rb-erlang-cookie", "defaultMode": 0o400, "items": [{"key": ".erlang.cookie", "path": "cookie"}]})
         objects = self.objects()
-        self.assertEqual(sorted(o["metadata"]["name"] for o in objects if o["kind"] == "Secret"), ["rb-agent-user", "rb-default-user", "rb-erlang-cookie", "rb-tls"])
+        self.assertEqual(sorted(o["metadata"]["name"] for o in objects if o["kind"] == "Secret"),
+                         ["rb-agent-user", "rb-default-user", "rb-erlang-cookie", "rb-server-ca", "rb-server-tls", "rb-server-trust", "rb-tls"])
         for name in ("rb-agent-user", "rb-default-user", "rb-erlang-cookie"):
             self.assertEqual(find(objects, "Secret", name)["metadata"]["annotations"]["helm.sh/resource-policy"], "keep")
         self.assertRegex(base64.b64decode(find(objects, "Secret", "rb-erlang-cookie")["data"][".erlang.cookie"]).decode(), r"^[A-Za-z0-9]{64}$")
@@ -176,13 +177,27 @@ class Rabbitmq(RabbitmqCase):
 
     def test_ports(self):
         objects = self.objects("--set", "networkPolicy.enabled=true")
-        self.assertEqual(self.ports(objects, "rb"), {"tcp-amqp": 5672, "http-management": 15672})
+        self.assertEqual(self.ports(objects, "rb"), {"tcp-amqp": 5672, "http-management": 15672, "tcp-amqps": 5671, "https-mgmt": 15671})
         self.assertEqual(self.ports(objects, "rb-members"), {"tcp-amqp": 5672, "grpc-mainstay": 7400, "http-mainstay": 7401, "tcp-epmd": 4369, "tcp-dist": 25672})
         policy = find(objects, "NetworkPolicy", "rb")["spec"]
-        self.assertEqual([[p["port"] for p in rule["ports"]] for rule in policy["ingress"]], [[5672, 7400, 4369, 25672, 6000], [7400], [5672, 15672], [7401]])
+        self.assertEqual([[p["port"] for p in rule["ports"]] for rule in policy["ingress"]], [[5672, 7400, 4369, 25672, 6000], [7400], [5672, 15672, 5671, 15671], [7401]])
         self.assertEqual([p["port"] for p in policy["egress"][1]["ports"]], [5672, 7400, 4369, 25672, 6000])
         objects = self.objects(*sets({"rabbitmq.additionalPlugins[0]": "rabbitmq_mqtt", "service.client.port": 5673}))
-        self.assertEqual(self.ports(objects, "rb"), {"tcp-amqp": 5673, "tcp-mqtt": 1883})
+        self.assertEqual(self.ports(objects, "rb"), {"tcp-amqp": 5673, "tcp-mqtt": 1883, "tcp-amqps": 5671, "tcp-mqtts": 8883})
+        for values in ({"tls.enabled": False}, {"service.client.type": "LoadBalancer"}):
+            self.assertEqual(self.ports(self.objects(*sets(values)), "rb"), {"tcp-amqp": 5672, "http-management": 15672})
+
+    def test_the_brokers_certificate(self):
+        spec = self.spec()
+        broker, agent = by_name(spec["containers"], "rabbitmq"), by_name(spec["initContainers"], "mainstay")
+        self.assertEqual(self.env(agent)["MAINSTAY_RABBITMQ_TLS_DIR"], by_name(agent["volumeMounts"], "mainstay-server-tls")["mountPath"])
+        self.assertFalse([m for m in broker["volumeMounts"] if "tls" in m["name"]])
+        self.assertEqual(self.env(broker)["RABBITMQ_CONF_ENV_FILE"], self.env(agent)["MAINSTAY_RABBITMQ_DATA_DIR"] + ".env")
+        objects = self.objects(*sets({"tls.required": True, "ipFamily": "IPv6", "rabbitmq.additionalPlugins[0]": "rabbitmq_stream"}))
+        config = config_of(objects)
+        self.assertEqual((config["tls"]["required"], config["rabbitmq"]["ipv6"], config["rabbitmq"]["bind"]), (True, True, "::"))
+        self.assertEqual(self.ports(objects, "rb"), {"tcp-amqps": 5671, "tcp-streams": 5551})
+        self.assertRegex(base64.b64decode(find(objects, "Secret", "rb-default-user")["data"]["uri"]).decode(), "^amqps://.*:5671/")
 
     def test_tls(self):
         values = {"rabbitmq.tls.secretName": "cert", "networkPolicy.enabled": True}
@@ -254,7 +269,7 @@ class Refusals(RabbitmqCase):
         self.refused({"rabbitmq.additionalPlugin": "a"}, "additionalPlugin")
         self.refused({"instances": 0}, "instances")
         self.refused({"resources.limits.memory": "2 GB"}, "memory")
-        self.refused({"ipFamily": "IPv6"}, "ipFamily")
+        self.refused({"ipFamily": "IPv5"}, "ipFamily")
 
     def test_what_would_bootstrap_a_second_cluster(self):
         self.refused({"rabbitmq.additionalPlugins[0]": "rabbitmq_peer_discovery_k8s"}, "additionalPlugins")

@@ -33,6 +33,7 @@ class Beside:
     ERL_ARGS = "-kernel inet_dist_use_interface {127,0,0,1}"
     SETTINGS = ()  # more of the shim's --set
 
+    programs = AGENT, SHIM
     agent_wrapper = []  # such as a profiler
 
     def __init__(self, servers, overrides=None, members=None, name="a", number=1, term_wait=0, env=None):
@@ -43,6 +44,7 @@ class Beside:
         self.home = os.path.join(servers.dir, "beside-" + name)
         self.volume, self.run_dir = os.path.join(self.home, "volume"), os.path.join(self.home, "run")
         self.data = os.path.join(self.volume, "mnesia")
+        self.node.env_file = self.data + ".env"
         for d in (self.home, self.volume, self.run_dir):
             os.mkdir(d, 0o700)
             self.own(d)
@@ -112,7 +114,7 @@ class Beside:
         self.start_agent()
 
     def start_shim(self):
-        argv = [SHIM, "--engine", "rabbitmq", "--socket", self.socket, "--bin-dir", sbin(), "--data-dir", self.data, "--set", f"NODENAME={self.node.name}",
+        argv = [self.programs[1], "--engine", "rabbitmq", "--socket", self.socket, "--bin-dir", sbin(), "--data-dir", self.data, "--set", f"NODENAME={self.node.name}",
                 "--set", f"DIST_PORT={self.node.dist_port}", "--stop-timeout", "60", "--term-wait", str(self.term_wait)]
         argv += [w for s in self.SETTINGS for w in ("--set", s)]
         if self.user:
@@ -128,7 +130,7 @@ class Beside:
         # A home of its own: root's is closed to it, and `mainstay` looks there for contexts.
         env = {**{k: v for k, v in os.environ.items() if not k.startswith("MAINSTAY_")}, "HOME": self.home, "XDG_STATE_HOME": self.home}
         with open(self.out, "ab") as out:
-            self.agent = procs.Proc("agent", [*self.agent_wrapper, AGENT, "agent", "--config", self.config_file], self.agent_log, user=self.user,
+            self.agent = procs.Proc("agent", [*self.agent_wrapper, self.programs[0], "agent", "--config", self.config_file], self.agent_log, user=self.user,
                                     scratch=self.scratch, env=env, stdout=out)
 
     def close(self):

@@ -30,7 +30,7 @@ class NetBeside(Beside):
         super().__init__(servers, **options)
         self.holder, self.address = net.switch.join(self.name)
         self.node.name = f"rabbit@{self.address}"
-        secret = Secret(os.path.join(self.home, "tls"), self.own)
+        secret = self.secret = Secret(os.path.join(self.home, "tls"), self.own)
         secret.write(net.authority.issue(secret.folder, self.name, PEER))
         self.overrides = {"tls": secret.config(), "listen/grpc": self.peer, "listen/admin": self.admin, "rabbitmq/bind": "0.0.0.0",
                           "advertise/database": f"{self.address}:{self.node.port}"}

@@ -92,6 +92,7 @@ class Node:
             os.makedirs(os.path.join(self.dir, d))
         self.port, self.dist_port, self.prometheus_port, self.management_port = free_ports(4)
         self.proc = None
+        self.env_file = "/dev/null"  # the agent's tells the tools how to reach the node
         self.read_to = 0  # of the log: where the present start began
         with open(os.path.join(self.dir, "enabled_plugins"), "w", encoding="ascii") as f:
             f.write("[" + ",".join(servers.plugins) + "].\n")
@@ -116,7 +117,7 @@ class Node:
             "RABBITMQ_DIST_PORT": str(self.dist_port),
             "RABBITMQ_CTL_DIST_PORT_MIN": str(s.ctl_ports), "RABBITMQ_CTL_DIST_PORT_MAX": str(s.ctl_ports + CTL_PORTS - 1),
             "RABBITMQ_CTL_ERL_ARGS": "-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
-            "RABBITMQ_CONF_ENV_FILE": "/dev/null", "RABBITMQ_CONFIG_FILE": os.path.join(self.dir, "rabbitmq.conf"),
+            "RABBITMQ_CONF_ENV_FILE": self.env_file, "RABBITMQ_CONFIG_FILE": os.path.join(self.dir, "rabbitmq.conf"),
             "RABBITMQ_ADVANCED_CONFIG_FILE": os.path.join(self.dir, "none.config"),
             "RABBITMQ_ENABLED_PLUGINS_FILE": os.path.join(self.dir, "enabled_plugins"),
             "RABBITMQ_MNESIA_BASE": os.path.join(self.dir, "data"), "RABBITMQ_LOG_BASE": os.path.join(self.dir, "log"),

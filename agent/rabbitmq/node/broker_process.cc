@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "agent/config/rabbitmq_definitions.h"
 #include "agent/rabbitmq/node/audit_vhost.h"
+#include "agent/rabbitmq/node/tls_copy.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/rabbitmq/cluster/disk.h"
@@ -52,6 +53,8 @@ rabbitmq::ConfInput InputOf(const Config& config) {
   in.prometheus_port = c.prometheus_port;
   in.access_log = AccessLogOf(config);
   in.definitions_without_vhost = DefinitionsWithoutVhost(config);
+  in.distribution.ipv6 = c.ipv6;
+  in.tls = {.bind = c.tls_bind, .port = c.tls_port, .required = c.tls.required, .ipv6 = c.ipv6};
   return in;
 }
 
@@ -129,6 +132,10 @@ void BrokerProcess::Start(const rabbitmq::StartPlan& plan, Done done) {
         conf.parameters = std::move(now.parameters);
         conf.plugins = std::move(now.plugins);
         KeepVhostDeleted(config, &conf);
+        MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim->GetState(BootClock().Now() + kExecuted));
+        // The files must stay true of a running broker.
+        if (state.running()) return absl::FailedPreconditionError("the broker is already running");
+        MAINSTAY_RETURN_IF_ERROR(PrepareTransport(config, plan, state.flags, &conf));
         MAINSTAY_RETURN_IF_ERROR(WriteFiles(config, conf, plan));
         MAINSTAY_RETURN_IF_ERROR(NoteRestore(config, plan, restores));
         return shim->Start(shim::StartKind::kStandby, 0, BootClock().Now() + kExecuted).status();

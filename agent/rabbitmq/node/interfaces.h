@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "agent/config/config.h"
+#include "agent/rabbitmq/node/broker_links.h"
 #include "agent/rabbitmq/node/tls_listeners.h"
 #include "agent/runtime/base/part.h"
 #include "lib/base/time.h"
@@ -30,6 +31,7 @@ struct NodeView {
   rabbitmq::Facts facts;
   rabbitmq::NodeHealth health;
   ServedTls tls;
+  SeenLinks links;
   bool shim_connected = false;
   bool running = false;                   // its process, as the shim says
   bool blank = false;                     // there is no data

@@ -41,6 +41,7 @@ erlang::ClientOptions ClientOf(const RabbitmqConfig& c) {
   o.epmd_port = c.epmd_port;
   o.cookie_file = c.cookie_file;
   o.home_cookie_file = rabbitmq::CookiePath(c.data_dir);
+  o.route = [dir = c.data_dir] { return RouteToBroker(dir); };
   return o;
 }
 
@@ -133,6 +134,7 @@ void Node::EndPoll(const ProbeResult& probed, bool blank) {
   polling_ = false;
   if (ended_) return;
   blank_ = blank;
+  links_ = probed.links;
   if (probed.conf) conf_ = probed.conf;
   audit_vhost_deleted_ = probed.audit_vhost_deleted.value_or(audit_vhost_deleted_);
   if (!probed.began.is_past()) node_facts_.Add(probed);
@@ -240,6 +242,11 @@ void Node::Publish() {
   next->version = node_facts_.version();
   next->cluster_id = node_facts_.cluster_id();
   next->tls = node_facts_.tls();
+  next->links = links_;
+  for (const std::string& port : rabbitmq::TakenTlsPorts(conf_.value_or("")))
+    next->tls.problems.push_back(absl::StrCat("TLS is not offered on port ", port,
+                                              ", which another program had at the broker's start; free it or "
+                                              "configure another, and restart the broker"));
   next->members = node_facts_.members();
   next->failed_starts = failed_starts_;
   if (next->health.state != NodeState::kRunning)

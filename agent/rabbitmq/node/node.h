@@ -92,6 +92,7 @@ class Node : public NodeControl, public FenceSink {
   rabbitmq::Limits limits_;
   NodeFacts node_facts_;
   ShimFacts shim_;
+  SeenLinks links_;
   bool blank_ = false;
   bool audit_vhost_deleted_ = false;
   bool ended_ = false;

@@ -38,7 +38,8 @@ NodeProbe::NodeProbe(const erlang::ClientOptions& options, const RabbitmqConfig&
       cookie_(&client_, node_, options.cookie_file, options.home_cookie_file),
       volume_(&client_, config.data_dir),
       storage_(&client_, config.data_dir),
-      tls_(&client_) {}
+      tls_(&client_),
+      links_(&client_, config) {}
 
 absl::Status NodeProbe::Reach() {
   if (client_.connected() && client_.KeepAlive().ok()) return absl::OkStatus();
@@ -47,6 +48,7 @@ absl::Status NodeProbe::Reach() {
   cookie_.Reset();
   storage_.Reset();
   tls_.Reset();
+  links_.Reset();
   const MonoTime now = BootClock().Now();
   if (!backoff_.Due(now)) return unreachable_;
   unreachable_ = client_.Connect();
@@ -61,11 +63,14 @@ absl::Status NodeProbe::Reach() {
 ProbeResult NodeProbe::Poll(bool all) {
   ProbeResult out;
   out.began = BootClock().Now();
+  links_.CheckFiles();
   out.status = Reach();
   out.full = all || !introduced_;
   if (out.status.ok()) Ask(&out, out.full);
   if (out.status.ok()) {
     out.incomplete.Update(cookie_.Keep(out.full));
+    if (out.connected)
+      out.incomplete.Update(links_.Poll(*out.connected, out.members ? &out.members->all : nullptr));
     Inspect(&out);
     if (out.inspection) out.audit_vhost_deleted = IfKnown(CheckAuditVhostDeleted(&client_, config_), &out);
     if (serving_) {
@@ -77,6 +82,8 @@ ProbeResult NodeProbe::Poll(bool all) {
   } else {
     serving_ = false;
   }
+  out.links = links_.seen();
+  if (!out.links.certificate.empty()) out.tls.certificates.push_back(out.links.certificate);
   out.cookie_problem = cookie_.problem();
   out.ended = BootClock().Now();
   return out;

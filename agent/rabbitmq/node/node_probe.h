@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "agent/config/config.h"
+#include "agent/rabbitmq/node/broker_links.h"
 #include "agent/rabbitmq/node/cookie_keeper.h"
 #include "agent/rabbitmq/node/full_volume.h"
 #include "agent/rabbitmq/node/storage_check.h"
@@ -42,6 +43,7 @@ struct ProbeResult {
   std::optional<rabbitmq::Inspection> inspection;
   std::optional<StorageResult> storage;
   ServedTls tls;
+  SeenLinks links;  // also if `status` is not ok
   std::optional<bool> audit_vhost_deleted;
   bool needs_restart = false;       // FullVolumeWatch
   std::optional<std::string> conf;  // the rabbitmq.conf that it was started with
@@ -71,6 +73,7 @@ class NodeProbe {
   FullVolumeWatch volume_;
   StorageCheck storage_;
   TlsListeners tls_;
+  BrokerLinks links_;
   Backoff backoff_ = erlang::kReconnectBackoff;
   absl::Status unreachable_;  // why the last attempt to connect failed
   MonoTime inspect_at_;       // not before

@@ -5,6 +5,7 @@
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_STANDALONE_NODE_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_STANDALONE_NODE_H_
 
+#include <optional>
 #include <string>
 
 #include "agent/rabbitmq/node/interfaces.h"
@@ -15,7 +16,8 @@ namespace mainstay::agent {
 
 class StandaloneNode : public Maintenance {
  public:
-  explicit StandaloneNode(Loop* loop) : loop_(loop) {}
+  explicit StandaloneNode(Loop* loop, const RabbitmqConfig& config = {})
+      : loop_(loop), stop_timeout_(config.stop_timeout), tls_(config.tls) {}
 
   void Begin(NodeControl* node) override { node_ = node; }
   void Configure(const Config& config) override;
@@ -28,9 +30,14 @@ class StandaloneNode : public Maintenance {
 
  private:
   void StartNode();
+  void SwitchTls(bool tls, std::function<void(rpc::AdminAnswer)> done);
 
   Loop* const loop_;
+  const Duration stop_timeout_;
+  const engine::MemberTls tls_;
   NodeControl* node_ = nullptr;
+  std::optional<bool> switch_to_;                   // StartPlan::tls of the next start
+  std::function<void(rpc::AdminAnswer)> switched_;  // gets that start's outcome
   bool starting_ = false;
   bool has_members_ = false;  // in the reloaded configuration
   RestartBackoff pause_;

@@ -95,6 +95,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
   view.silence = config.silence;
   problem::AddAll(&view.problems, KindOfNotes(node), ShowWarnings(node));
   problem::AddAll(&view.problems, problem::kBrokerTls, node.tls.problems);
+  problem::Append(&view.problems, node.links.problems);
   problem::Append(&view.problems, Unproven(config, node));
   if (node.failed_starts > 0) view.failing = "start";
   view.failing_times = node.failed_starts;
@@ -112,6 +113,8 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
     other.name = m.name;
     other.peer_address = m.peer;
     other.in_record = true;
+    if (const auto link = node.links.tls.find(m.node); link != node.links.tls.end())
+      other.link_tls = link->second;
     view.members.push_back(std::move(other));
   }
   return view;
@@ -171,7 +174,7 @@ std::string ViewKey(const NodeView& v) {
                       v.blank, v.pod_ending, v.version, v.cluster_id, "|", warnings, "|", v.failed_starts,
                       "|", ToString(v.facts.amqp.state), v.facts.inspection.has_value(), v.facts.doing, "|",
                       v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","), "|",
-                      v.tls.problems.size());
+                      v.tls.problems.size(), "|", v.links.problems.size(), "|", v.links.tls.size());
 }
 
 }  // namespace mainstay::agent

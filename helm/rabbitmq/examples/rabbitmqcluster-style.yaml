@@ -38,7 +38,7 @@ mainstay:
 # The other fields of a RabbitmqCluster, and their values here:
 #   imagePullSecrets, affinity, tolerations    the same names at the top; pods are spread over nodes and zones by default
 #   service.type, .annotations                 service.client.type, .annotations
-#   service.ipFamilyPolicy                     IPv4 only
+#   service.ipFamilyPolicy                     service.client.ipFamilyPolicy; for IPv6 pods, ipFamily
 #   persistence.emptyDir, storage: 0           persistence: {enabled: false, emptyDir: {...}}
 #   rabbitmq.advancedConfig, erlangInetConfig  extraVolumes and extraVolumeMounts (/etc/rabbitmq/advanced.config)
 #   rabbitmq.envConfig                         rabbitmq.extraEnv, with RABBITMQ_ before each name

@@ -23,9 +23,19 @@
 {{/* What the members' hosts end with; the agents derive the nodes' names from members[].peer, which has the same host. */}}
 {{- define "rabbitmq.domain" -}}{{ include "mainstay.headlessName" . }}.{{ .Release.Namespace }}.svc{{- end -}}
 {{- define "rabbitmq.definitionsDir" -}}/etc/mainstay/definitions{{- end -}}
+{{/* The brokers' certificate. With rabbitmq.tls.secretName, clients see that one instead. JSON. */}}
+{{- define "rabbitmq.serverTls" -}}
+{{- $old := regexMatch "^v?0\\.[12](\\..*)?$" (toString .Values.mainstay.image.tag) -}}
+{{- include "mainstay.serverTls" (dict "root" . "verifiesCa" true "taken" (list .Values.rabbitmq.tls.secretName .Values.rabbitmq.tls.caSecretName)
+  "blocker" (ternary "the agent of mainstay.image.tag is too old" "" $old)) -}}
+{{- end -}}
+{{/* "true" if no client may use plain text. */}}
+{{- define "rabbitmq.tlsOnly" -}}{{ or .Values.rabbitmq.tls.disableNonTLSListeners (.Values.tls | default dict).required false }}{{- end -}}
+{{/* The names of the user's parameters, each after a blank. */}}
+{{- define "rabbitmq.ownParameters" -}}{{ range include "mainstay.ownParameters" (dict "root" . "section" "rabbitmq") | fromJsonArray }} {{ . }}{{ end }}{{- end -}}
 {{/* AMQP's for clients. */}}
-{{- define "rabbitmq.port" -}}{{ ternary 5671 5672 .Values.rabbitmq.tls.disableNonTLSListeners }}{{- end -}}
-{{- define "rabbitmq.servicePort" -}}{{ ternary 5671 (int .Values.service.client.port) .Values.rabbitmq.tls.disableNonTLSListeners }}{{- end -}}
+{{- define "rabbitmq.port" -}}{{ ternary 5671 5672 (eq (include "rabbitmq.tlsOnly" .) "true") }}{{- end -}}
+{{- define "rabbitmq.servicePort" -}}{{ ternary 5671 (int .Values.service.client.port) (eq (include "rabbitmq.tlsOnly" .) "true") }}{{- end -}}
 {{- define "rabbitmq.tlsDir" -}}/etc/rabbitmq-tls{{- end -}}
 
 {{/* Reused values of an older chart lack it. */}}
@@ -54,11 +64,11 @@
 
 {{/*
 Ports for clients beside AMQP's in plain text: those of the plugins that are enabled, and TLS. JSON, a list of {name, port}.
-With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback then, for the agent's probe.
+With rabbitmq.tlsOnly only the TLS ones: AMQP in plain text is on loopback then, for the agent's probe.
 */}}
 {{- define "rabbitmq.clientPorts" -}}
 {{- $tls := .Values.rabbitmq.tls -}}
-{{- $plain := not $tls.disableNonTLSListeners -}}
+{{- $plain := ne (include "rabbitmq.tlsOnly" .) "true" -}}
 {{- $plugins := .Values.rabbitmq.additionalPlugins -}}
 {{- $out := list -}}
 {{- if $tls.secretName }}{{- $out = append $out (dict "name" "tcp-amqps" "port" 5671) -}}{{- end -}}
@@ -70,6 +80,18 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- if and $plain (has $plugin $plugins) }}{{- $out = append $out $port -}}{{- end -}}
 {{- end -}}
 {{- range .Values.rabbitmq.additionalPorts }}{{- $out = append $out (dict "name" .name "port" (int .port)) -}}{{- end -}}
+{{- /* Those that the agent opens by itself (lib/rabbitmq/conf/client_tls.cc). */ -}}
+{{- $server := include "rabbitmq.serverTls" . | fromJson -}}
+{{- $own := include "rabbitmq.ownParameters" . -}}
+{{- if or $server.required (and $server.secret (not $tls.secretName) (not (regexMatch " (ssl_options|listeners\\.ssl)" $own))) -}}
+{{- range $plugin, $port := dict "" (list "tcp-amqps" 5671) "management" (list "https-mgmt" 15671) "mqtt" (list "tcp-mqtts" 8883) "stomp" (list "tcp-stomps" 61614)
+  "stream" (list "tcp-streams" 5551) "web_mqtt" (list "https-web-mqtt" 15676) "web_stomp" (list "https-web-stomp" 15673) -}}
+{{- $configured := printf " %s\\.(ssl\\.port|listeners\\.ssl%s)" $plugin (ternary "" "|ssl|port|tcp\\.|listener" $server.required) -}}
+{{- $opens := or (not $plugin) (and (has (print "rabbitmq_" $plugin) $plugins) (not (regexMatch $configured $own))) -}}
+{{- range $out }}{{- if or (eq .name (first $port)) (eq (int .port) (last $port)) }}{{- $opens = false -}}{{- end -}}{{- end -}}
+{{- if $opens }}{{- $out = append $out (dict "name" (first $port) "port" (last $port) "internal" (not $server.explicit)) -}}{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- toJson $out -}}
 {{- end -}}
 
@@ -107,7 +129,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- if has "rabbitmq_management" .Values.rabbitmq.additionalPlugins -}}
 {{- $_ := merge $out (dict "management.ssl.port" "15671" "management.ssl.certfile" (printf "%s/server/tls.crt" $dir) "management.ssl.keyfile" (printf "%s/server/tls.key" $dir)) -}}
 {{- if $tls.caSecretName }}{{- $_ := set $out "management.ssl.cacertfile" (printf "%s/ca/ca.crt" $dir) -}}{{- end -}}
-{{- if not $tls.disableNonTLSListeners }}{{- $_ := set $out "management.tcp.port" "15672" -}}{{- end -}}
+{{- if ne (include "rabbitmq.tlsOnly" .) "true" }}{{- $_ := set $out "management.tcp.port" "15672" -}}{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- toJson $out -}}
@@ -116,9 +138,9 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- define "rabbitmq.checkTls" -}}
 {{- $r := .Values.rabbitmq -}}
 {{- if and (not $r.tls.secretName) (or $r.tls.caSecretName $r.tls.disableNonTLSListeners) }}{{- fail "rabbitmq.tls: caSecretName and disableNonTLSListeners have no effect without secretName: name the Secret with tls.crt and tls.key" -}}{{- end -}}
-{{- if $r.tls.disableNonTLSListeners -}}
+{{- if and $r.tls.disableNonTLSListeners (not (.Values.tls | default dict).required) -}}
 {{- range $plugin := list "rabbitmq_mqtt" "rabbitmq_stomp" "rabbitmq_stream" "rabbitmq_web_mqtt" "rabbitmq_web_stomp" -}}
-{{- if has $plugin $r.additionalPlugins }}{{- fail (printf "rabbitmq.tls.disableNonTLSListeners: %s would still listen in plain text: this chart sets TLS up for AMQP and management; leave one of the two out" $plugin) -}}{{- end -}}
+{{- if has $plugin $r.additionalPlugins }}{{- fail (printf "rabbitmq.tls.disableNonTLSListeners: %s would still listen in plain text: set tls.required, which covers the plugins too, or leave one of the two out" $plugin) -}}{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -161,7 +183,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- end -}}
 {{- $out := dict
   "data_dir" (include "rabbitmq.dataDir" .)
-  "bind" (ternary "127.0.0.1" "0.0.0.0" $r.tls.disableNonTLSListeners)
+  "bind" (ternary "127.0.0.1" (ternary "::" "0.0.0.0" (eq .Values.ipFamily "IPv6")) $r.tls.disableNonTLSListeners)
   "port" 5672
   "dist_port" 25672
   "cookie_file" "/etc/mainstay/cookie/cookie"
@@ -171,6 +193,7 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
   "stop_timeout" (printf "%ds" (int .Values.mainstay.shim.stopTimeout))
   "parameters" $parameters
 -}}
+{{- if eq .Values.ipFamily "IPv6" }}{{- $_ := set $out "ipv6" true -}}{{- end -}}
 {{- if ne (include "rabbitmq.vhost" .) "/" -}}
 {{- $_ := set $out "audit_vhost" $r.defaultVhost -}}
 {{- $_ := set $parameters "event_exchange.vhost" $r.defaultVhost -}}
@@ -180,7 +203,8 @@ With disableNonTLSListeners only the TLS ones: AMQP in plain text is on loopback
 {{- if $r.definitions }}{{- fail "rabbitmq.definitionsSecret.name: rabbitmq.definitions are given, too: put all into the Secret, and leave the value out" -}}{{- end -}}
 {{- $_ := merge $out (dict "definitions_file" (printf "/etc/mainstay/own-definitions/%s" $secret.key) "definitions_kept_users" (list $r.defaultUser.name)) -}}
 {{- end -}}
-{{- toJson (set (include "mainstay.backup.config" (dict "root" . "stream" false) | fromJson) "rabbitmq" (merge $out (include "rabbitmq.definitionsConfig" . | fromJson))) -}}
+{{- $required := include "mainstay.serverTls.config" (dict "root" . "serverTls" (include "rabbitmq.serverTls" . | fromJson)) | fromJson -}}
+{{- toJson (set (merge $required (include "mainstay.backup.config" (dict "root" . "stream" false) | fromJson)) "rabbitmq" (merge $out (include "rabbitmq.definitionsConfig" . | fromJson))) -}}
 {{- end -}}
 
 {{/* Parameters are read when the broker starts. Members are reloaded, but by an agent that began without any other. */}}

@@ -34,6 +34,8 @@ printf %s {{ include "rabbitmq.definitionsWithoutVhost" . | squote }} >"$definit
 - {name: RABBITMQ_DIST_PORT, value: "25672"}
 - {name: HOME, value: {{ include "rabbitmq.dataMount" . }}}
 - {name: LANG, value: C.UTF-8}
+# The agent writes there how the tools reach this broker: with or without TLS.
+- {name: RABBITMQ_CONF_ENV_FILE, value: {{ include "rabbitmq.dataDir" . }}.env}
 # Until a member that says nothing any more counts as gone: so long can no client connect to the others.
 - {name: RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS, value: "-kernel net_ticktime {{ int .Values.rabbitmq.netTickTime }}{{ include "rabbitmq.userTimeout" . }}"}
 # A dump of a broker's memory would fill the data's volume.
@@ -87,7 +89,10 @@ printf %s {{ include "rabbitmq.definitionsWithoutVhost" . | squote }} >"$definit
 {{- define "rabbitmq.volumes" -}}
 {{- $r := .Values.rabbitmq -}}
 {{- include "mainstay.shim.volumes" . }}
-{{ include "mainstay.agent.volumes" . }}
+{{ include "mainstay.agent.volumes" (dict "root" . "copiesSecrets" (include "mainstay.copiesSecrets" .)) }}
+{{- with include "mainstay.serverTls.volume" (include "rabbitmq.serverTls" . | fromJson) }}
+{{ . }}
+{{- end }}
 - name: password-secret
   projected:
     defaultMode: 0440
@@ -202,6 +207,9 @@ initContainers:
   {{- $env := list (dict "name" "MAINSTAY_RABBITMQ_DATA_DIR" "value" (include "rabbitmq.dataDir" .))
     (dict "name" "MAINSTAY_RABBITMQ_DEFINITIONS_WITHOUT_VHOST" "value" (printf "%s-without-vhost" (include "rabbitmq.definitionsDir" .)))
     (dict "name" "MAINSTAY_RABBITMQ_NODE" "value" (printf "rabbit@$(MAINSTAY_NAME).%s" (include "rabbitmq.domain" .))) }}
+  {{- /* The broker gets the agent's checked copy. Not in the ConfigMap, which also reaches pods that lack the files. */}}
+  {{- $serverTls := include "rabbitmq.serverTls" . | fromJson }}
+  {{- if $serverTls.secret }}{{- $env = append $env (dict "name" "MAINSTAY_RABBITMQ_TLS_DIR" "value" "/etc/mainstay/server-tls") }}{{- end }}
   {{- $ownFile := "/etc/mainstay/config/definitions-30-own.json" }}
   {{- $atStart := .Values.rabbitmq.definitions }}
   {{- if include "rabbitmq.reloads" . }}
@@ -209,7 +217,7 @@ initContainers:
   {{- $atStart = (include "rabbitmq.fallback" . | fromJson).definitions }}
   {{- end }}
   {{- if $atStart }}{{- $env = append $env (dict "name" "MAINSTAY_RABBITMQ_DEFINITIONS_FILE" "value" $ownFile) }}{{- end }}
-  {{- include "mainstay.agent.container" (dict "root" . "copiesSecrets" $copiesSecrets "databasePort" (include "rabbitmq.port" .) "mounts" $mounts "livez" "/livez?exclude=node" "env" $env) | nindent 2 }}
+  {{- include "mainstay.agent.container" (dict "root" . "copiesSecrets" $copiesSecrets "serverTls" $serverTls "databasePort" (include "rabbitmq.port" .) "mounts" $mounts "livez" "/livez?exclude=node" "env" $env) | nindent 2 }}
 containers:
   {{- include "rabbitmq.container" . | nindent 2 }}
   {{- with .Values.extraContainers }}

@@ -1,1 +1,1 @@
-{{- include "mainstay.podMonitor" . }}
+{{- include "mainstay.podMonitor" (dict "root" . "serverTls" (include "rabbitmq.serverTls" . | fromJson)) }}

@@ -5,6 +5,7 @@
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_INTERFACES_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_INTERFACES_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,8 @@ class BrokerControl {
     bool running = false;
     std::string start;              // unique id of this run; "": not running
     bool cookie_unsettled = false;  // MemberFacts::cookie_unsettled
+    bool tls = false;               // likewise
+    std::optional<std::string> tls_obstacle;
   };
   virtual ~BrokerControl() = default;
   virtual absl::StatusOr<Process> GetProcess() = 0;

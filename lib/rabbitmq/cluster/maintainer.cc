@@ -133,6 +133,7 @@ absl::Status Maintainer::WriteClusterPlan(const ClusterPlan& next) {
                                         : ports_.plan_store->Update(document, cell_.version, deadline);
   if (answer.outcome == lease::StoreOutcome::kOk) {
     cell_ = Cell{.known = true, .version = answer.version, .cluster_plan = next};
+    if (next.bootstrap) seen_bootstrap_ = next.bootstrap->nonce;
     return absl::OkStatus();
   }
   cell_.known = false;  // read again before anything else is done
@@ -258,7 +259,7 @@ absl::Status Maintainer::ExecuteLocalAction(const MemberAction& action, const Me
       metadata.drained = false;
       if (metadata.restart_kind != RestartKind::kReinitialize) metadata.request_id.clear();
       MAINSTAY_RETURN_IF_ERROR(disk_.Write(metadata));
-      return ports_.broker->Start({.join = action.join});
+      return ports_.broker->Start({.join = action.join, .tls = action.tls});
     case MemberAction::Kind::kStop:
       return ports_.broker->Stop();
     case MemberAction::Kind::kStopApp:

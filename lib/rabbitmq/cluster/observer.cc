@@ -113,6 +113,8 @@ absl::StatusOr<MemberFacts> Observer::Observe() {
   MAINSTAY_ASSIGN_OR_RETURN(const BrokerControl::Process process, broker_.GetProcess());
   f.start = process.start;
   f.cookie_unsettled = process.cookie_unsettled;
+  f.tls = process.tls;
+  f.tls_obstacle = process.tls_obstacle;
   if (process.start != start_ || !process.running) {
     start_ = process.start;
     answered_ = was_ready_ = false;

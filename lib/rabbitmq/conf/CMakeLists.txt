@@ -1,2 +1,2 @@
 # What a node is started with.
-mainstay_library(NAME rabbitmq_conf SOURCES conf.cc settings_guard.cc DEPS mainstay::settings mainstay::base)
+mainstay_library(NAME rabbitmq_conf SOURCES client_tls.cc conf.cc distribution.cc settings_guard.cc DEPS mainstay::settings mainstay::base)

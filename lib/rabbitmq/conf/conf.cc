@@ -16,6 +16,8 @@ namespace {
 
 constexpr size_t kLongestValue = 4096;
 constexpr char kOwnDiskLimit[] = "# disk_free_limit is configured, not derived from the volume.\n";
+constexpr char kTlsOffered[] = "# Further listeners.";
+constexpr char kTlsRequired[] = "# TLS is required.";
 
 struct ReservedSetting {
   const char* name;  // also reserves "name.*"
@@ -117,6 +119,9 @@ Lines SettingsIn(absl::string_view conf) {
   Lines out;
   for (const absl::string_view line : absl::StrSplit(conf, '\n')) {
     std::pair<std::string, std::string> setting = absl::StrSplit(line, absl::MaxSplits(" = ", 1));
+    if (absl::StartsWith(line, "# proto_dist inet6")) out.emplace("rabbitmq.ipv6", "");
+    if (line == kTlsRequired) out.emplace("tls.required", "");
+    if (line == kTlsRequired || line == kTlsOffered) break;
     if (line.empty() || line[0] == '#') continue;
     const bool formation =
         Under(setting.first, "cluster_formation") && !CheckParameter(setting.first, "").what.empty();
@@ -153,8 +158,12 @@ std::string BuildConf(const ConfInput& input, const StartPlan& plan) {
   lines["log.file"] = "false";
   lines["mnesia_table_loading_retry_limit"] = "1000000";
   AddFormation(plan, input.node, &lines);
-  return "# Written by Mainstay before each start: edit the agent's configuration instead.\n" +
-         std::string(disk ? kOwnDiskLimit : "") + Render(lines);
+  std::string tls = ClientTlsConf(input.tls, input.parameters, input.plugins);
+  if (!tls.empty() || input.tls.required)
+    tls = absl::StrCat(input.tls.required ? kTlsRequired : kTlsOffered, "\n", tls);
+  return DistributionLine(input.distribution) +
+         "# Written by Mainstay before each start: edit the agent's configuration instead.\n" +
+         std::string(disk ? kOwnDiskLimit : "") + Render(lines) + tls;
 }
 
 std::string FormationConf(const StartPlan& plan, const std::string& node) {

@@ -8,10 +8,13 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "lib/rabbitmq/conf/client_tls.h"
+#include "lib/rabbitmq/conf/distribution.h"
 
 namespace mainstay::rabbitmq {
 
@@ -27,6 +30,7 @@ bool IsNodeName(absl::string_view name);
 // Options for one start. `join` matters only for a blank node: one with data knows its cluster.
 struct StartPlan {
   std::vector<std::string> join;  // nodes of a cluster that runs; none: it bootstraps one of its own
+  std::optional<bool> tls;        // between brokers; absent: as last time, and if possible for a blank node
 };
 
 struct ConfInput {
@@ -40,12 +44,15 @@ struct ConfInput {
   std::string access_log;     // directory of the management's HTTP access log; "": none is written
   uint64_t volume_bytes = 0;  // size of the data's volume; 0: not known
   std::string definitions_without_vhost;  // a start may have used these for load_definitions
+  Distribution distribution;
+  ClientTls tls;
 };
 std::string BuildConf(const ConfInput& input, const StartPlan& plan);
 // Only the cluster_formation lines, which make a blank node bootstrap or join.
 std::string FormationConf(const StartPlan& plan, const std::string& node);
 // The settings in which the next start will differ from one with the rabbitmq.conf `started_with`. Left out
-// are those that follow from circumstances: cluster formation, and the default of disk_free_limit.
+// are those that follow from circumstances: cluster formation, the offer of TLS, and the default of
+// disk_free_limit.
 std::vector<std::string> ChangedSettings(absl::string_view started_with, const ConfInput& next);
 // The configured plugins and those that Mainstay needs.
 std::vector<std::string> AllPlugins(const std::vector<std::string>& plugins);

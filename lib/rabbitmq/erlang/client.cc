@@ -49,14 +49,18 @@ absl::Status Client::TryConnect(MonoTime deadline) {
 }
 
 absl::Status Client::ConnectWith(const std::string& cookie, MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string host, net::NumericHost(options_.address));
+  Route route{options_.address, nullptr};
+  if (options_.route) {
+    MAINSTAY_ASSIGN_OR_RETURN(route, options_.route());
+  }
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string host, net::NumericHost(route.address));
   uint16_t port = options_.port;
   if (port == 0) {
     const absl::string_view alive = absl::string_view(options_.node).substr(0, options_.node.find('@'));
     MAINSTAY_ASSIGN_OR_RETURN(port, AskEpmd(host, options_.epmd_port, alive, deadline));
   }
-  MAINSTAY_ASSIGN_OR_RETURN(
-      link_, Link::Open(host, port, {.node = options_.node, .self = options_.self}, cookie, deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(link_, Link::Open(host, port, {.node = options_.node, .self = options_.self},
+                                              cookie, deadline, route.tls));
   return absl::OkStatus();
 }
 

@@ -20,6 +20,7 @@
 #ifndef MAINSTAY_LIB_RABBITMQ_ERLANG_CLIENT_H_
 #define MAINSTAY_LIB_RABBITMQ_ERLANG_CLIENT_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -36,6 +37,11 @@
 
 namespace mainstay::erlang {
 
+struct Route {
+  std::string address;           // numeric
+  std::shared_ptr<SSL_CTX> tls;  // null: plain text
+};
+
 struct ClientOptions {
   std::string node;                   // "rabbit@host"
   std::string self;                   // ours, by MakeSelf(node); when it is taken, another is made
@@ -46,6 +52,8 @@ struct ClientOptions {
   size_t max_answer = size_t{8} << 20;  // bytes
   // The node's own copy, which is tried first: it differs from `cookie_file` during a rotation. "": none.
   std::string home_cookie_file;
+  // Asked at each Connect, since the node may have restarted with another transport. Null: plain, to `address`.
+  std::function<absl::StatusOr<Route>()> route;
 };
 
 // "mainstay-5f3a21c0@host", with the host of `node`: a new one each time.

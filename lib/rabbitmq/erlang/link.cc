@@ -22,6 +22,7 @@ constexpr size_t kMaxName = 255;  // bytes of a node's name: it is an atom
 struct Wire {
   net::Stream stream;
   MonoTime deadline;
+  int length_bytes = 2;   // before each packet of the handshake; 4 with TLS
   std::string seen;       // the first bytes that the node sent
   absl::Status failed;    // the first operation that did not succeed
   bool finished = false;  // the handshake is complete
@@ -61,8 +62,8 @@ int OnRead(void* context, char* buffer, ssize_t* size, unsigned /*ms*/) {
   return 0;
 }
 
-int OnHeaderSize(void* /*context*/, int* size) {
-  *size = 2;
+int OnHeaderSize(void* context, int* size) {
+  *size = static_cast<Wire*>(context)->length_bytes;
   return 0;
 }
 int OnComplete(void* /*context*/) { return 0; }
@@ -99,7 +100,7 @@ absl::Status CheckName(const std::string& name) {
 }
 
 absl::Status Refused(const Wire& wire, const LinkNames& names) {
-  const HandshakeSeen seen = ParseHandshake(wire.seen);
+  const HandshakeSeen seen = ParseHandshake(wire.seen, wire.length_bytes);
   if (seen.status == "nok" || seen.status == "alive")
     return absl::AlreadyExistsError(absl::StrCat(
         "a node named ", names.self, " is connected there already; it answered \"", seen.status, "\""));
@@ -138,15 +139,20 @@ absl::Status Link::Write(absl::string_view bytes, MonoTime deadline) {
 
 absl::StatusOr<std::unique_ptr<Link>> Link::Open(const std::string& host, uint16_t port,
                                                  const LinkNames& names, const std::string& cookie,
-                                                 MonoTime deadline) {
+                                                 MonoTime deadline, const std::shared_ptr<SSL_CTX>& tls) {
   static std::once_flag once;
   std::call_once(once, [] { ei_init(); });
   MAINSTAY_RETURN_IF_ERROR(CheckName(names.node));
   MAINSTAY_RETURN_IF_ERROR(CheckName(names.self));
   auto impl = std::make_unique<Impl>();
-  const net::StreamTarget target{.host = host, .port = port, .connect_timeout = deadline - BootClock().Now()};
-  MAINSTAY_RETURN_IF_ERROR(impl->wire.stream.Connect(target, nullptr, deadline).status());
+  const net::StreamTarget target{.host = host,
+                                 .port = port,
+                                 .server_name = host,
+                                 .connect_timeout = deadline - BootClock().Now(),
+                                 .any_name = true};
+  MAINSTAY_RETURN_IF_ERROR(impl->wire.stream.Connect(target, tls, deadline).status());
   impl->wire.deadline = deadline;
+  if (tls != nullptr) impl->wire.length_bytes = 4;
   const std::vector<std::string> self = absl::StrSplit(names.self, '@');
   in_addr nowhere{};
   const auto creation = static_cast<unsigned>(RandomUint64() | 4);  // 0 to 3 mean something to old nodes
@@ -158,7 +164,7 @@ absl::StatusOr<std::unique_ptr<Link>> Link::Open(const std::string& host, uint16
   if (fd < 0) return Refused(impl->wire, names);
   impl->wire.finished = true;
   std::unique_ptr<Link> link(new Link(std::move(impl)));
-  const HandshakeSeen seen = ParseHandshake(link->impl_->wire.seen);
+  const HandshakeSeen seen = ParseHandshake(link->impl_->wire.seen, link->impl_->wire.length_bytes);
   if (seen.name != names.node)
     return absl::FailedPreconditionError(
         absl::StrCat("expected node ", names.node, ", but ", seen.name, " answered"));

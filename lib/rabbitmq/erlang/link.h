@@ -29,7 +29,8 @@ class Link {
  public:
   static absl::StatusOr<std::unique_ptr<Link>> Open(const std::string& host, uint16_t port,
                                                     const LinkNames& names, const std::string& cookie,
-                                                    MonoTime deadline);
+                                                    MonoTime deadline,
+                                                    const std::shared_ptr<SSL_CTX>& tls = nullptr);
   ~Link();
   Link(const Link&) = delete;
   Link& operator=(const Link&) = delete;

@@ -16,6 +16,12 @@ const char* ToString(BrokerTask task) {
       return "flags";
     case BrokerTask::kEnableFlags:
       return "enable-flags";
+    case BrokerTask::kTls:
+      return "tls";
+    case BrokerTask::kEnableTls:
+      return "enable-tls";
+    case BrokerTask::kDisableTls:
+      return "disable-tls";
   }
   return "?";
 }

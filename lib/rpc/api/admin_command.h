@@ -15,7 +15,17 @@
 namespace mainstay::rpc {
 
 // Of kBroker.
-enum class BrokerTask : uint8_t { kTopology, kApplyTopology, kBackup, kRestore, kFlags, kEnableFlags };
+enum class BrokerTask : uint8_t {
+  kTopology,
+  kApplyTopology,
+  kBackup,
+  kRestore,
+  kFlags,
+  kEnableFlags,
+  kTls,
+  kEnableTls,
+  kDisableTls
+};
 const char* ToString(BrokerTask task);          // "apply-topology"
 const char* ToString(election::AdminStatus s);  // "done"
 

@@ -363,7 +363,7 @@ v1::Durability ToProto(election::Durability in) {
 absl::StatusOr<BrokerTask> FromProto(v1::BrokerTask in) {
   if (in == v1::BROKER_TASK_UNSPECIFIED)
     return absl::InvalidArgumentError("task: is missing; name one, such as BROKER_TASK_TOPOLOGY");
-  if (in < v1::BROKER_TASK_TOPOLOGY || in > v1::BROKER_TASK_ENABLE_FLAGS)
+  if (in < v1::BROKER_TASK_TOPOLOGY || in > v1::BROKER_TASK_DISABLE_TLS)
     return Wrong("task", absl::StrCat(static_cast<int>(in)), "this agent does not know it; upgrade it");
   return static_cast<BrokerTask>(in - v1::BROKER_TASK_TOPOLOGY);
 }

@@ -119,5 +119,22 @@ TEST(ChangedSettings, AreThoseThatTheNextStartBrings) {
   EXPECT_EQ(ChangedSettings(with_limit, in), List{"disk_free_limit.absolute"});
 }
 
+TEST(Conf, OffersTlsOnlyBesideDefaultListeners) {
+  const ClientTls tls{.key_pair = "/pair", .bind = "::", .port = 5671};
+  const std::vector<std::string> plugins = {"rabbitmq_shovel_management"};
+  EXPECT_THAT(ClientTlsConf(tls, {}, plugins), testing::HasSubstr("management.tcp.port = 15672"));
+  EXPECT_EQ(ClientTlsConf(tls, {{"management.tcp.ip", "127.0.0.1"}}, plugins), ClientTlsConf(tls, {}, {}));
+  EXPECT_EQ(ClientTlsConf(tls, {{"ssl_options.certfile", "/own"}}, plugins), "");
+}
+
+TEST(Conf, OnlyRequiredTlsWaitsForARestart) {
+  ConfInput in;
+  const std::string before = BuildConf(in, {});
+  in.tls = {.key_pair = "/pair", .bind = "::", .port = 5671};
+  EXPECT_TRUE(ChangedSettings(before, in).empty());
+  in.tls.required = true;
+  EXPECT_THAT(ChangedSettings(before, in), testing::ElementsAre("tls.required"));
+}
+
 }  // namespace
 }  // namespace mainstay::rabbitmq

@@ -32,7 +32,7 @@ echo "publishing through $BROKER"
 again ask "$@"
 cat /tmp/out
 {{- end -}}
-{{- $tls := .Values.rabbitmq.tls.disableNonTLSListeners -}}
+{{- $tls := (eq (include "rabbitmq.tlsOnly" .) "true") -}}
 {{- $host := ternary (include "mainstay.serviceName" (dict "root" . "key" "client")) (include "mainstay.headlessName" .) .Values.service.client.enabled -}}
 {{- $port := ternary (include "rabbitmq.servicePort" .) (include "rabbitmq.port" .) .Values.service.client.enabled -}}
 {{- $broker := printf "%s.%s.svc:%s" $host .Release.Namespace $port -}}

@@ -18,6 +18,7 @@ constexpr std::array<const char*, 2> kStates = {"joining", "member"};
 constexpr std::array<const char*, 5> kRepairSteps = {"forget", "join", "grow", "sync", "rebalance"};
 constexpr std::array<const char*, 3> kTokenPhases = {"granted", "returned", "rebalance"};
 constexpr std::array<const char*, 4> kRemovalSteps = {"drain", "shrink", "stop", "forget"};
+constexpr std::array<const char*, 2> kTlsSwitchSteps = {"stop", "start"};
 
 std::string CheckOf(Json json) {
   json.erase("check");
@@ -82,6 +83,10 @@ absl::Status ReadUnderWay(const JsonView& in, ClusterPlan* out) {
     MAINSTAY_ASSIGN_OR_RETURN(const JsonView v, in.Object("force_boot"));
     MAINSTAY_RETURN_IF_ERROR(ReadNamedDisk(v, &out->force_boot.emplace()));
   }
+  if (in.Has("tls") || in.Has("tls_switch")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out->tls, in.Bool("tls"));
+  }
+  if (in.Has("tls_switch")) return ParseEnum(in, "tls_switch", kTlsSwitchSteps, &out->tls_switch.emplace());
   return absl::OkStatus();
 }
 
@@ -161,6 +166,8 @@ std::string EncodeClusterPlan(const ClusterPlan& m) {
                       {"id", m.removal->id},
                       {"accept_loss", m.removal->accept_loss}};
   if (m.force_boot) out["force_boot"] = {{"name", m.force_boot->name}, {"disk", m.force_boot->disk}};
+  if (m.tls.has_value()) out["tls"] = *m.tls;
+  if (m.tls_switch) out["tls_switch"] = EnumName(kTlsSwitchSteps, *m.tls_switch);
   out["check"] = CheckOf(Json(out));
   return DumpJson(out);
 }

@@ -73,6 +73,9 @@ struct Removal {
   friend bool operator==(const Removal&, const Removal&) = default;
 };
 
+// The steps of a change of ClusterPlan::tls (plan_tls.cc).
+enum class TlsSwitch : uint8_t { kStop, kStart };
+
 struct NamedDisk {
   std::string name, disk;
   friend bool operator==(const NamedDisk&, const NamedDisk&) = default;
@@ -89,6 +92,10 @@ struct ClusterPlan {
   std::optional<Removal> removal;
   std::optional<NamedDisk> force_boot;  // on admin request, starts without waiting for peers
   bool rebalance_due = false;           // a member returned since the last rebalance
+  // Whether the brokers use TLS among themselves. Older agents drop both fields. Without the first, a broker
+  // starts as it did last time, and a new one in plain text.
+  std::optional<bool> tls;
+  std::optional<TlsSwitch> tls_switch;
 
   const MemberEntry* Find(const std::string& name) const;
   MemberEntry* Find(const std::string& name);

@@ -37,6 +37,10 @@ absl::Status ReadBroker(const JsonView& in, MemberFacts* out) {
   MAINSTAY_ASSIGN_OR_RETURN(out->khepri, in.BoolOr("khepri", false));  // older agents omit it
   MAINSTAY_ASSIGN_OR_RETURN(out->minority, in.BoolOr("minority", false));
   MAINSTAY_ASSIGN_OR_RETURN(out->cookie_unsettled, in.BoolOr("cookie_unsettled", false));
+  MAINSTAY_ASSIGN_OR_RETURN(out->tls, in.BoolOr("tls", false));
+  if (in.Has("tls_obstacle")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out->tls_obstacle, in.String("tls_obstacle", kMaxFactsBytes));
+  }
   return absl::OkStatus();
 }
 
@@ -47,32 +51,35 @@ const char* ToString(Broker broker) { return EnumName(kBrokers, broker); }
 std::string EncodeFacts(const MemberFacts& f) {
   std::vector<std::string> critical = f.critical;
   if (critical.size() > kMaxCritical) critical.resize(kMaxCritical);
-  return DumpJson(OrderedJson{{"v", 1},
-                              {"name", f.name},
-                              {"node", f.node},
-                              {"disk", f.disk},
-                              {"blank", f.blank},
-                              {"begun", EnumName(kDataOriginNames, f.begun)},
-                              {"marker", f.marker},
-                              {"at_shutdown", f.at_shutdown},
-                              {"broker", ToString(f.broker)},
-                              {"start", f.start},
-                              {"cluster_id", f.cluster_id},
-                              {"nodes", f.nodes},
-                              {"running", f.running},
-                              {"partitions", f.partitions},
-                              {"draining", f.draining},
-                              {"alarm", f.alarm},
-                              {"khepri", f.khepri},
-                              {"minority", f.minority},
-                              {"cookie_unsettled", f.cookie_unsettled},
-                              {"wish", f.request_id},
-                              {"wish_kind", EnumName(kRestartKindNames, f.restart_kind)},
-                              {"accept_loss", f.accept_loss},
-                              {"declined", f.declined},
-                              {"critical_known", f.critical_known},
-                              {"critical", critical},
-                              {"seen_founding", f.seen_bootstrap}});
+  OrderedJson out = OrderedJson{{"v", 1},
+                                {"name", f.name},
+                                {"node", f.node},
+                                {"disk", f.disk},
+                                {"blank", f.blank},
+                                {"begun", EnumName(kDataOriginNames, f.begun)},
+                                {"marker", f.marker},
+                                {"at_shutdown", f.at_shutdown},
+                                {"broker", ToString(f.broker)},
+                                {"start", f.start},
+                                {"cluster_id", f.cluster_id},
+                                {"nodes", f.nodes},
+                                {"running", f.running},
+                                {"partitions", f.partitions},
+                                {"draining", f.draining},
+                                {"alarm", f.alarm},
+                                {"khepri", f.khepri},
+                                {"minority", f.minority},
+                                {"cookie_unsettled", f.cookie_unsettled},
+                                {"wish", f.request_id},
+                                {"wish_kind", EnumName(kRestartKindNames, f.restart_kind)},
+                                {"accept_loss", f.accept_loss},
+                                {"declined", f.declined},
+                                {"critical_known", f.critical_known},
+                                {"critical", critical},
+                                {"seen_founding", f.seen_bootstrap}};
+  if (f.tls) out["tls"] = true;
+  if (f.tls_obstacle) out["tls_obstacle"] = *f.tls_obstacle;
+  return DumpJson(out);
 }
 
 absl::StatusOr<MemberFacts> DecodeFacts(absl::string_view text) {

@@ -74,6 +74,9 @@ struct MemberFacts {
   bool khepri = false;
   bool minority = false;
   bool cookie_unsettled = false;  // its next start would not have the Erlang cookie of the others
+  bool tls = false;               // of Erlang distribution, in this run or the last
+  // Why it could not start with TLS; "": it could. Absent: an older agent, which cannot switch either.
+  std::optional<std::string> tls_obstacle;
 
   // ---- its request ----
   // The id of its pending request to go down (preStop, restart, node drain, reinit); "": none. A token is
@@ -91,6 +94,7 @@ struct MemberFacts {
   std::string seen_bootstrap;
 
   bool ready() const { return heard && broker == Broker::kReady; }
+  bool sees_majority() const { return ready() && running.size() * 2 > nodes.size(); }
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;
 };
 
@@ -121,7 +125,13 @@ struct OnlyCopies {
 // An admin's request to the leader; `confirm` guards irreversible ones.
 struct Request {
   // kRemove also works for a member that is lost.
-  enum class Kind : uint8_t { kRemove, kForceBoot, kReinitialize } kind = Kind::kRemove;
+  enum class Kind : uint8_t {
+    kRemove,
+    kForceBoot,
+    kReinitialize,
+    kEnableTls,
+    kDisableTls
+  } kind = Kind::kRemove;
   std::string name;          // member
   std::string confirm;       // kForceBoot, kReinitialize: the cluster's id
   bool accept_loss = false;  // kRemove may lose queues that only this member has

@@ -73,6 +73,9 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
                                  f.name, "`"));
     else if (!f.heard)
       out.push_back(absl::StrCat("the agent of ", f.name, " does not answer"));
+    if (f.heard && !f.tls_obstacle && cluster_plan && cluster_plan->tls.value_or(false))
+      out.push_back(
+          absl::StrCat("the brokers use TLS, and the agent of ", f.name, " is too old for that: upgrade it"));
     if (f.ready() && cluster_plan && !cluster_plan->cluster_id.empty() &&
         f.cluster_id != cluster_plan->cluster_id)
       out.push_back(absl::StrCat("second cluster: ", f.name, " belongs to ", f.cluster_id,

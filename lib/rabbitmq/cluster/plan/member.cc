@@ -238,6 +238,21 @@ MemberAction WhileRunning(const MemberInput& o) {
   return NoAction("run", "runs");
 }
 
+std::optional<MemberAction> ForTls(const MemberInput& o) {
+  if (!o.cluster_plan || !o.cluster_plan->tls.has_value()) return std::nullopt;
+  const MemberFacts& f = o.facts;
+  const ClusterPlan& m = *o.cluster_plan;
+  const bool stopped = f.broker == Broker::kStopped;
+  if (m.tls_switch == TlsSwitch::kStop)
+    return stopped ? NoAction("tls.stopped", "starts again once all brokers have stopped")
+                   : Make(Kind::kStop, "tls.stop", "stops together with all other brokers");
+  if (stopped || f.tls == *m.tls) return std::nullopt;
+  // It may have started while the plan was unreadable. But an outdated plan must not stop a working cluster.
+  if (!m.tls_switch && (f.sees_majority() || f.broker == Broker::kUnknown)) return std::nullopt;
+  return Make(Kind::kStop, "tls.differs",
+              absl::StrCat("runs ", f.tls ? "with" : "without", " TLS, unlike its cluster: restarts"));
+}
+
 }  // namespace
 
 const char* ToString(MemberAction::Kind kind) {
@@ -271,10 +286,15 @@ const char* ToString(MemberAction::Kind kind) {
 }
 
 MemberAction Decide(const MemberInput& own) {
+  if (std::optional<MemberAction> action = ForTls(own)) return *action;
   if (own.facts.broker == Broker::kUnknown)
     return NoAction(
         "unknown", "the broker's process does not answer: the agent takes no action; check the broker's log");
-  return own.facts.broker == Broker::kStopped ? WhileStopped(own) : WhileRunning(own);
+  if (own.facts.broker != Broker::kStopped) return WhileRunning(own);
+  MemberAction out = WhileStopped(own);
+  const bool as_before = own.facts.tls && !own.facts.blank;
+  out.tls = own.cluster_plan ? own.cluster_plan->tls.value_or(as_before) : as_before;
+  return out;
 }
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -50,6 +50,7 @@ struct MemberAction {
   std::string sentence;
   std::vector<std::string> join;
   DataOrigin begun = DataOrigin::kNo;
+  bool tls = false;  // of kStart
   std::string marker;
   bool in_service = true;  // false: clients must not be sent here
 };

@@ -73,8 +73,8 @@ Step Plan(const View& view, const std::optional<ClusterPlan>& cluster_plan, cons
                   std::move(next));
   }
   if (cluster_plan->cluster_id.empty()) return PlanBootstrap(c);
-  for (auto* row : {AnswerRequest, Learn, Lead, ContinueToken, Repairs, ContinueRemoval, HealPartition,
-                    GrantToken, KeepReplicas, BeginReinitialize, RebalanceDue}) {
+  for (auto* row : {AnswerRequest, KeepTls, Learn, Lead, ContinueToken, Repairs, ContinueRemoval,
+                    HealPartition, GrantToken, KeepReplicas, BeginReinitialize, RebalanceDue}) {
     if (std::optional<Step> step = row(c)) return *std::move(step);
   }
   const std::string trouble = c.HealthProblem();

@@ -12,7 +12,7 @@
 // (test/unit/rabbitmq_cluster/sim_test.cc):
 //   - never two clusters: a blank member starts only as the one seed node, after every member was seen blank,
 //     or as a joining node that never stops waiting;
-//   - Mainstay never takes two members down at once;
+//   - Mainstay never takes two members down at once, unless an admin switches TLS on or off;
 //   - a lost disk is repaired once;
 //   - once faults end, the cluster recovers without an admin, unless that would lose data.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_PLAN_PLAN_H_
@@ -32,6 +32,7 @@ struct Settings {
   size_t syncing = 4;   // queues that may catch up at the same time while replicas are added
   // How long the cluster must be stable before queue leaders are rebalanced after a member's return.
   Duration quiet = std::chrono::seconds(60);
+  bool tls_required = false;  // no cluster is created in plain text, or switched to it
 };
 
 struct Step {

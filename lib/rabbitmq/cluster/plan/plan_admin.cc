@@ -81,6 +81,9 @@ std::optional<Step> AnswerRequest(const PlanContext& c) {
       return AskForceBoot(c, *c.v.request);
     case Request::Kind::kReinitialize:
       return AskReinitialize(c, *c.v.request);
+    case Request::Kind::kEnableTls:
+    case Request::Kind::kDisableTls:
+      return AskTls(c, c.v.request->kind == Request::Kind::kEnableTls);
   }
   return std::nullopt;
 }

@@ -121,7 +121,11 @@ Step PlanBootstrap(const PlanContext& c) {
       return Wait("found.seen",
                   absl::StrCat("waits until ", m.name, " has seen which member creates the cluster"));
     }
+    const std::string obstacle = TlsObstacle(c.v);
+    if (!obstacle.empty() && c.s.tls_required)
+      return Wait("found.tls", absl::StrCat("no cluster is created, because TLS is required and ", obstacle));
     ClusterPlan next = c.m;
+    if (obstacle.empty()) next.tls = true;
     next.bootstrap->confirmed = true;
     return Record(
         "found.confirm",
@@ -133,6 +137,7 @@ Step PlanBootstrap(const PlanContext& c) {
   ClusterPlan next;
   next.epoch = c.m.epoch;
   next.cluster_id = f->cluster_id;
+  next.tls = c.m.tls;
   next.members.push_back({.name = f->name, .node = f->node, .disk = f->disk, .start = f->start});
   return Record("found.done", absl::StrCat(fo.name, " bootstrapped cluster ", f->cluster_id),
                 std::move(next));

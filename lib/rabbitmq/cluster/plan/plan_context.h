@@ -62,6 +62,8 @@ std::string Listed(const std::vector<std::string>& names);
 std::string CatchesUp(const QueueFacts& q, const std::string& where);
 // Why `f` could not rejoin after a restart; "": it could.
 std::string CookieDanger(const MemberFacts& f);
+// Why not every member could start with TLS; "": all could.
+std::string TlsObstacle(const View& view);
 bool Contains(const std::vector<std::string>& list, const std::string& item);
 
 Step Wait(const char* row, std::string sentence);
@@ -81,6 +83,8 @@ std::optional<Step> AnswerRequest(const PlanContext& c);      // plan_admin.cc
 Step AskRemoval(const PlanContext& c, const Request& r);      // plan_removal.cc
 std::optional<Step> ContinueRemoval(const PlanContext& c);    // plan_removal.cc
 std::optional<Step> BeginReinitialize(const PlanContext& c);  // plan_removal.cc
+Step AskTls(const PlanContext& c, bool tls);                  // plan_tls.cc
+std::optional<Step> KeepTls(const PlanContext& c);            // plan_tls.cc
 std::optional<Step> Learn(const PlanContext& c);              // plan_members.cc
 std::optional<Step> Repairs(const PlanContext& c);            // plan_members.cc
 std::optional<Step> KeepReplicas(const PlanContext& c);       // plan_members.cc

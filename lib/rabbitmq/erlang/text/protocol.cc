@@ -101,14 +101,14 @@ absl::StatusOr<uint16_t> ParseEpmdAnswer(absl::string_view bytes) {
   return port;
 }
 
-HandshakeSeen ParseHandshake(absl::string_view bytes) {
+HandshakeSeen ParseHandshake(absl::string_view bytes, size_t length_bytes) {
   HandshakeSeen out;
-  while (bytes.size() >= 2) {
-    const size_t size =
-        static_cast<size_t>(static_cast<unsigned char>(bytes[0])) << 8 | static_cast<unsigned char>(bytes[1]);
-    const absl::string_view packet = bytes.substr(2, size);
+  while (bytes.size() >= length_bytes) {
+    size_t size = 0;
+    for (const char byte : bytes.substr(0, length_bytes)) size = size << 8 | static_cast<unsigned char>(byte);
+    const absl::string_view packet = bytes.substr(length_bytes, size);
     if (packet.size() < size || packet.empty()) break;
-    bytes.remove_prefix(2 + size);
+    bytes.remove_prefix(length_bytes + size);
     if (packet[0] == 's') {
       out.status = std::string(packet.substr(1, 64));
     } else if (packet[0] == 'n' && packet.size() > 11) {  // version, flags, challenge, name

@@ -46,7 +46,7 @@ struct HandshakeSeen {
   std::string status;
   std::string name;
 };
-HandshakeSeen ParseHandshake(absl::string_view bytes);
+HandshakeSeen ParseHandshake(absl::string_view bytes, size_t length_bytes = 2);
 
 }  // namespace mainstay::erlang
 
