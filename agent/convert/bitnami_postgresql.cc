@@ -179,6 +179,17 @@ void BitnamiHba(Conversion* c, Field pods) {
     RejectOtherClients(c, variable, "Bitnami's image made pg_hba.conf with it");
     Reject(ldap, "a part of it is in extraEnvVars");
   }
+  if (pods["extraEnvVarsSecret"].Or(pods["extraEnvVarsCM"])) {
+    if (IsOpen(ldap)) RejectOtherClients(c, ldap, "a part of it may be in variables that are not read");
+    c->Step(
+        "If your ConfigMap or Secret has variables for LDAP or pg_hba.conf, write their rules into "
+        "postgresql.hba.");
+  }
+  if (IsOpen(ldap) && ldap["uri"].Or(ldap["url"])) {
+    for (const Field field : ldap.Entries()) {
+      if (!IsOneOf(field.key(), "enabled uri url")) Skip(field, "Bitnami's image reads only the URL");
+    }
+  }
   TakeLdap(c, ldap);
 }
 

@@ -98,6 +98,10 @@ void BitnamiRedisTls(Conversion* c, Field tls) {
              "clients need the files of the new certificate");
     c->Apply(tls, "*Filename | skip | the certificate is generated");
   } else {
+    if (tls["certCAFilename"] && tls["certCAFilename"].text() != "ca.crt")
+      c->Apply(
+          tls,
+          "existingSecret certificatesSecret certCAFilename | no | the Secret must have its CA in ca.crt");
     TakeCertificates(c, tls, "redis.tls.existingSecret");
     if (tls["certCAFilename"].text() == "ca.crt") Accept(tls["certCAFilename"], "redis.tls.existingSecret");
   }

@@ -32,7 +32,7 @@ bool AddLdapOptions(Field section, std::string* rule) {
   const std::vector<std::string> rows = Words(kLdapOptions, "\n");
   for (const Field field : section.Entries()) {
     const std::string key = field.key(), text = field.text();
-    if (!field || (key == "enabled" && field.IsTrue())) continue;
+    if (!IsOpen(field) || (key == "enabled" && field.IsTrue())) continue;
     if (key == "tls") {
       const Field on = field.Entries().size() == 1 ? field["enabled"] : field;
       if (on.IsFalse() || on.text() == "0") continue;
@@ -52,7 +52,7 @@ bool AddLdapOptions(Field section, std::string* rule) {
 // PostgreSQL refuses the whole file for a rule without a server, or with none or both of its two modes.
 bool IsCompleteLdapRule(const std::string& rule) {
   const auto has = [&](View option) { return absl::StrContains(rule, absl::StrCat(" ldap", option)); };
-  if (has("url=")) return !has("server=") && !has("prefix=") && !has("suffix=") && !has("search");
+  if (has("url=")) return true;
   if (!has("server=") || (has("searchattribute=") && has("searchfilter="))) return false;
   if (has("prefix=") || has("suffix=")) return !has("basedn=") && !has("binddn=") && !has("search");
   return has("basedn=");

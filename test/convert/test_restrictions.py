@@ -59,7 +59,7 @@ class NotWeaker(Case):
         self.assertNotIn("oadBalancer", converted.text)
 
     def test_redis_with_tls_has_no_plain_port(self):
-        for file, secret in (("tls.crt", "own"), ("other.pem", "redis-certificate")):
+        for file, secret in (("tls.crt", "own"), ("tls.crt, certCAFilename: ca.pem", "redis-certificate"), ("other.pem", "redis-certificate")):
             converted = convert(f"tls: {{enabled: true, existingSecret: own, certFilename: {file}, authClients: false}}", "--bitnami", "redis")
             self.holds(converted, {"tls": {"required": True}, "redis/tls": {"existingSecret": secret, "clientCertificates": False}})
 
@@ -92,9 +92,10 @@ class NotWeaker(Case):
                 (cnpg("server: dir, tls: true, bindAsAuth: {prefix: cn=, suffix: ', dc=org'}"), 'ldap ldapserver="dir" ldaptls=1 ldapprefix="cn=" ldapsuffix=", dc=org"'),
                 (cnpg("server: dir, bindSearchAuth: {baseDN: people, bindPassword: {name: a, key: b}}"), "reject"),
                 (bitnami("server: dir, basedn: people, bindpw: '', tls: {enabled: false}"), 'ldap ldapserver="dir" ldapbasedn="people"'),
-                (bitnami("uri: 'ldaps://dir/people'"), 'ldap ldapurl="ldaps://dir/people"'),
+                (bitnami("uri: 'ldaps://dir/people', basedn: old, tls: {enabled: true}"), 'ldap ldapurl="ldaps://dir/people"'),
                 (bitnami("server: dir, basedn: people, bindpw: hunter2"), "reject"),
                 (bitnami("server: '{{ .x }}', basedn: people"), "reject"),
+                (convert("{ldap: {enabled: true, server: dir, basedn: people}, primary: {extraEnvVarsSecret: own}}"), "reject"),
                 (bitnami("server: dir"), "reject")):
             self.assertEqual(converted.at("postgresql/hba")[-1], "host all all all " + method)
             self.assertNotIn("hunter2", converted.text + converted.report)

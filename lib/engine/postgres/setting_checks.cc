@@ -7,6 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/conf/overrides.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/sql/quoting.h"
@@ -142,8 +143,11 @@ absl::Status PostgresEngine::CheckDatabasesOpen(std::vector<std::string>* proble
 absl::Status PostgresEngine::CheckUsersAdmitted(std::vector<std::string>* problems, MonoTime deadline) {
   const Settings settings = guard_.Active();
   std::vector<std::string> users, databases, owners;
-  for (const UserSpec& user : settings.users)
-    if (user.login) users.push_back(user.name);
+  const std::string now = FormatUtcSeconds(UnixMillis());
+  for (const UserSpec& user : settings.users) {
+    const bool expired_as_configured = !user.valid_until.empty() && user.valid_until <= now;
+    if (user.login && !expired_as_configured) users.push_back(user.name);
+  }
   if (!conf_.role().primary || users.empty() || accounts_.running()) return absl::OkStatus();
   for (const DatabaseSpec& database : settings.databases) {
     databases.push_back(database.name);

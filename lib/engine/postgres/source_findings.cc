@@ -79,6 +79,9 @@ absl::StatusOr<SourceAnswer> SourceFollower::AwaitReconnect(bool* follows_us, Mo
     if (*follows_us || answer.report.state != SourceState::kClosed || BootClock().Now() >= until)
       return answer;
     MAINSTAY_RETURN_IF_ERROR(instance_.canceller.Sleep(std::chrono::milliseconds(200), deadline));
+    // The lock is renewed meanwhile, so a server that hangs must end the wait.
+    MAINSTAY_RETURN_IF_ERROR(
+        wal_.OfPrimary(std::min(deadline, BootClock().Now() + std::chrono::seconds(3))).status());
   }
 }
 
