@@ -18,6 +18,7 @@
 #include "lib/problem/rabbitmq.h"
 #include "lib/rpc/admin_client.h"
 #include "lib/rpc/api/address.h"
+#include "lib/rpc/api/missing_pod.h"
 #include "lib/rpc/wire/json.h"
 
 namespace mainstay::ctl {
@@ -204,7 +205,8 @@ void Warn(Cluster* cluster) {
     if (known.own != nullptr || known.unasked) continue;
     AddFinding(cluster, problem::kNoAnswer, name,
                known.error.empty() ? absl::StrCat(name, " has no known address, so it cannot be queried")
-                                   : absl::StrCat(name, " does not answer: ", known.error));
+                                   : absl::StrCat(name, " does not answer: ", known.error,
+                                                  rpc::MissingPodHint(name, known.address)));
   }
   const bool has_primary = engine::Describe(cluster->best->engine()).has_primary;
   if (primaries.size() > 1 && has_primary) {

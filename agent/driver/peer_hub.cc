@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
+#include "lib/rpc/api/missing_pod.h"
 
 namespace mainstay::agent {
 
@@ -107,7 +108,8 @@ std::vector<std::string> PeerHub::Warnings() const {
         loop_->Now() - member.failing_since < kUnreachableAfter)
       continue;
     out.push_back(absl::StrCat("This agent cannot reach the agent of ", name,
-                               ", so a failover may have to do without it: ", member.failure.message(), "."));
+                               ", so a failover may have to do without it: ", member.failure.message(),
+                               rpc::MissingPodHint(name, member.address), "."));
   }
   return out;
 }

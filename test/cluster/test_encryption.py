@@ -175,7 +175,8 @@ class WithPrimary(Story):
         written = len(load.write_acks)
         self.wait("the clients go on", lambda: len(load.write_acks) > written)
         load.stop()
-        self.assertEqual(w.judge(load), (0, 0, 0, []))
+        w.attempted |= load.attempted
+        self.assertEqual(w.judge(load), (0, {}, 0, []))
         self.check_no_copy()
 
     def copies(self, pod):

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """Everyday changes in real pods, with NetworkPolicies enforced: users come and go without a restart, streams replicate, and a release whose volumes were
 deleted is installed again. Status 3: this machine cannot run the bed, or the images are missing."""
+import base64
 import json
 import os
 import sys
 import unittest
+import urllib.request
 from typing import Any
 
 import pika
@@ -48,6 +50,12 @@ class Everyday(unittest.TestCase):
     def mainstay(self, *words: str) -> str:
         return str(self.bed.kubectl("exec", "db-0", "-c", "mainstay", "--", "mainstay", *words, check=False, timeout=90))
 
+    def http(self, path: str, body: bytes | None = None) -> str:
+        url = f"http://{self.bed.pod('db-0')['status']['podIP']}:7401/{path}"
+        request = urllib.request.Request(url, body, {"Authorization": f"Basic {base64.b64encode(b'admin:one').decode()}"})
+        with self.bed.inside("n1"), urllib.request.urlopen(request, timeout=20) as answer:
+            return f"{answer.status} {answer.read().decode()}"
+
     def reload(self) -> None:
         """Spares the minute until the agents read the Secrets by themselves."""
         for pod in MEMBERS:
@@ -78,7 +86,11 @@ class Everyday(unittest.TestCase):
         before = self.revision()
         self.give("shop", "one")
         self.give("blog", "one")
-        self.apply("postgresql.databases.shop.owner=shop,postgresql.users.shop.existingSecret=shop,postgresql.users.blog.existingSecret=blog")
+        self.bed.kubectl("create", "configmap", "queries", "--from-literal=queries.yaml=own: {query: SELECT 42 AS answer, metrics: [{answer: {usage: GAUGE, description: A}}]}")
+        self.apply("postgresql.databases.shop.owner=shop,postgresql.users.shop.existingSecret=shop,postgresql.users.blog.existingSecret=blog",
+                   "mainstay.metrics.existingQueries=queries,mainstay.http.user=admin,mainstay.http.existingSecret=shop")
+        self.bed.wait("the query", lambda: "own_answer" in self.http("metrics"), 180, 1)
+        self.bed.wait("the user of HTTP", lambda: self.http("reload", b""), 180, 1)
         self.sql("shop", "one", "CREATE TABLE IF NOT EXISTS t (); SELECT 1")
         self.sql("blog", "one")
         self.bed.kubectl("delete", "secret", "blog")
@@ -96,6 +108,10 @@ class Everyday(unittest.TestCase):
         self.bed.helm("uninstall", "db", *AS_TENANT)
         self.apply()
         self.assertEqual(self.sql("shop", "two", "SELECT to_regclass('t')"), [(None,)])
+
+        self.bed.kubectl("create", "quota", "team", "--hard=persistentvolumeclaims=2")
+        self.apply("instances=3")
+        self.bed.wait("the hint at the quota", lambda: "ResourceQuota" in self.mainstay("status"), 180, 1)
 
     def test_redis(self) -> None:
         self.begin("redis", "image.tag=7.0,redis.users.blog.existingSecret=missing")
