@@ -228,7 +228,8 @@ def cluster(scratch: procs.Scratch, tls: bool | None) -> RabbitAgents:
     agents.start()
     agents.wait_healthy()
     agents.pods[0].add_user()
-    wait("the links are as asked", lambda: ["tls" in m["link"].lower() for m in agents.pods[0].status()["members"] if m.get("link")] == [bool(tls)] * 2)
+    word = "tls" if tls else "plain"
+    wait(f"both links are {word}", lambda: sum(word in str(m.get("link")).lower() for m in agents.pods[0].status()["members"]) == 2)
     return agents
 
 

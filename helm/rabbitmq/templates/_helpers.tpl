@@ -80,7 +80,7 @@ With rabbitmq.tlsOnly only the TLS ones: AMQP in plain text is on loopback then,
 {{- if and $plain (has $plugin $plugins) }}{{- $out = append $out $port -}}{{- end -}}
 {{- end -}}
 {{- range .Values.rabbitmq.additionalPorts }}{{- $out = append $out (dict "name" .name "port" (int .port)) -}}{{- end -}}
-{{- /* Those that the agent opens by itself (lib/rabbitmq/conf/client_tls.cc). */ -}}
+{{- /* Those that the agent opens by itself. */ -}}
 {{- $server := include "rabbitmq.serverTls" . | fromJson -}}
 {{- $own := include "rabbitmq.ownParameters" . -}}
 {{- if or $server.required (and $server.secret (not $tls.secretName) (not (regexMatch " (ssl_options|listeners\\.ssl)" $own))) -}}
