@@ -137,8 +137,8 @@ class Members(BrokersCase):
                 self.publish(a, kind, kind + word)
             self.assertIn("rabbit@b.test", a.broker_ctl("eval", "nodes()."))
             self.assertEqual([capture.saw(f"body of {kind}{word}") for kind in kinds], [word != "TLS"] * len(kinds))
-        wait("the broker's metrics", lambda: a.metrics()["rabbitmq_up"].value() == 1, BOUND, 1)
         with inside(a.holder):
+            wait("the broker's metrics", lambda: a.metrics()["rabbitmq_up"].value() == 1, BOUND, 1)
             for port in (5671, 5672, 15671, 15672):
                 socket.create_connection(("fd77::1", port), 20).close()
 
