@@ -119,7 +119,7 @@ def measure(redis: bool, rounds: int, budgets: dict) -> list[str]:
 
 def row(title: str, found: dict[str, list[float]], bound: "float | None", goal: "float | None") -> str:
     cells = [f"{statistics.median(v):,.0f} ({min(v):,.0f}-{max(v):,.0f})" if len(v) > 1 else f"{v[0]:,.1f}" for v in found.values()]
-    plain, tls = map(statistics.median, found.values())
+    plain, tls = (statistics.median(v) for v in found.values())
     return f"| {title} | {' | '.join(cells)}{marks.missed(tls, bound)} | {tls / plain:.2f}{marks.missed(tls / plain, goal)} |"
 
 

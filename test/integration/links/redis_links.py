@@ -1,14 +1,11 @@
 """Redis clusters whose members reach each other only through taps. The servers listen on 127.0.0.1, and the taps on the same ports of FRONT."""
 import os
 import pathlib
-import subprocess
-import tempfile
-import time
 import unittest
 
 import pki
 from base import BOUND, KEEP, save_logs, say
-from links.wire import Tap
+from links.wire import Tap, authority, issue
 from redis_archive import RecordingCluster, RecordingMember
 
 FRONT, NAME = "127.0.0.2", "agent.demo.mainstay"
@@ -63,27 +60,25 @@ class TappedCluster(RecordingCluster):
 
     def __init__(self, n):
         super().__init__(n, parameters={"save": "", "rdbcompression": "no", "repl-backlog-size": "32mb"}, profile="default")
-        self.ca = self.authority("members")
+        self.ca = self.authority("demo authority")
         for m in self.members:
             m.secret.write(self.issue())
 
     def authority(self, name):
-        out = pki.Authority(os.path.join(self.scratch.path, name), name)
-        pki.run("req", "-x509", "-new", "-key", out.key, "-subj", f"/CN={name}", "-days", "365", "-out", out.cert)
-        return out
+        return authority(self.scratch.path, name)
 
-    def issue(self, ca=None, usage="serverAuth,clientAuth", seconds=90 * 86400):
-        ca = ca or self.ca
-        with tempfile.TemporaryDirectory() as name:
-            folder = pathlib.Path(name)
-            (folder / "index").touch()
-            (folder / "conf").write_text(f"[ca]\ndefault_ca=c\n[c]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\ndefault_md=sha256\npolicy=p\nx509_extensions=x\n"
-                                         f"[p]\ncommonName=supplied\n[x]\nsubjectAltName=DNS:{NAME},IP:{FRONT}\nextendedKeyUsage={usage}\n")
-            end = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + seconds))
-            for words in ("req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=member -keyout tls.key -out csr".split(),
-                          [*"ca -batch -notext -config conf -in csr -out tls.crt -enddate".split(), end, "-cert", ca.cert, "-keyfile", ca.key]):
-                subprocess.run(["/usr/bin/openssl", *words], cwd=folder, check=True, capture_output=True, timeout=30)
-            return {"ca.crt": pathlib.Path(ca.cert).read_text(), **{n: (folder / n).read_text() for n in ("tls.crt", "tls.key")}}
+    def issue(self, ca=None, **options):
+        return issue(ca or self.ca, f"DNS:{NAME},IP:{FRONT}", **options)
+
+    def start_plain(self):
+        """As a cluster that was installed before its members had TLS."""
+        self.overrides["tls/database"] = False
+        self.start().ready()
+        del self.overrides["tls/database"]
+        for m in self.members:
+            m.restart_agent()
+            self.ready()
+        return self
 
     def taps(self):
         return [tap for m in self.members for tap in (m.plain_tap, m.tls_tap)]

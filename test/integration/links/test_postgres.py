@@ -2,9 +2,9 @@
 """TLS between PostgreSQL's members, judged by what a relay in front of each server sees (docs/ENCRYPTION.md).
 
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the rolling upgrade begins on those programs; otherwise with `tls.database: false`."""
-import json
 import os
-import socket
+import pathlib
+import shutil
 import subprocess
 import sys
 import unittest
@@ -15,158 +15,16 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 import pki
 import procs
-from base import BOUND, KEEP, main, save_logs
-from harness import APP, Cluster, Failure, Member
-from links.wire import Tap, ending_tls, self_signed
+from base import BOUND, main
+from harness import APP
+from links.postgres_links import MARKER, NAME, VERIFIER, LinksCase, denying_tls, with_foreign_certificate
+from links.wire import authority, issue, self_signed
 
 RELEASED = os.environ.get("MAINSTAY_RELEASED_BUILD")
-NAME = "agent.demo.mainstay"
-SSL_REQUEST = bytes.fromhex("0000000804d2162f")
-MARKER, VERIFIER = b"a-marker-on-the-wire", b"SCRAM-SHA-256$"
+PGJDBC = "/usr/share/java/postgresql.jar"
 
 
-class TappedMember(Member):
-    def __init__(self, cluster, name):
-        super().__init__(cluster, name)
-        self.tap = Tap(cluster.ports.take(), self.pg_port)
-        self.secret = pki.Secret(os.path.join(self.home, "tls"), cluster.own)
-        self.overrides = {"advertise/database": f"127.0.0.1:{self.tap.port}", "listen/admin": f"unix:{self.run_dir}/agent.sock"}
-
-    def dsn(self, user=APP):
-        return super().dsn(user) + f" sslmode={self.cluster.sslmode}"
-
-    def ctl(self, verb, *args, timeout=60, check=True):
-        out = subprocess.run([os.path.join(self.cluster.bin, "mainstay"), verb, *args], capture_output=True, text=True, timeout=timeout, check=False,
-                             stdin=subprocess.DEVNULL, env={**self.cluster.environment(), "MAINSTAY_CONFIG": self.config_file})
-        if check and out.returncode:
-            raise Failure(f"mainstay {verb}: {out.stderr}{out.stdout}")
-        return out
-
-    def reload(self, **overrides):
-        self.overrides.update(overrides)
-        self.write_config()
-        self.ctl("reload", self.name, "--yes")
-
-    def problem(self, wanted):
-        return " ".join(p["text"] for p in (self.status() or {}).get("problems", []) if p["id"] == wanted)
-
-    def is_bound(self):
-        return "channel_binding=require" in self.superuser("SELECT conninfo FROM pg_stat_wal_receiver WHERE status = 'streaming'")
-
-    def served(self):
-        return pki.served(self.pg_port, SSL_REQUEST)
-
-
-class TappedCluster(Cluster):
-    MEMBER = TappedMember
-    sslmode = "disable"  # of the tests' own clients
-    variables = {}
-
-    def environment(self):
-        return {**super().environment(), **self.variables}
-
-    def certify(self, files):
-        for m in self.members:
-            m.secret.write(files)
-            m.overrides.update({f"tls/{key}": path for key, path in m.secret.config().items()})
-
-    def saw(self, text):
-        return any(m.tap.saw(text) for m in self.members)
-
-    def others(self, member):
-        return [m for m in self.members if m is not member]
-
-    def reporting(self):
-        return {m["name"] for m in self.record()["members"] if m.get("db_tls_port")}
-
-    def close(self):
-        super().close()
-        for m in self.members:
-            m.tap.close()
-
-
-def asks_for_tls(client):
-    return client.recv(8, socket.MSG_PEEK | socket.MSG_WAITALL) == SSL_REQUEST
-
-
-def denying_tls(client, server):
-    if asks_for_tls(client):
-        client.recv(8)
-        client.sendall(b"N")
-    return client, server
-
-
-def with_foreign_certificate():
-    end_tls = ending_tls(self_signed(NAME))
-
-    def meddle(client, server):
-        if not asks_for_tls(client):
-            return client, server
-        server.sendall(client.recv(8))
-        client.sendall(server.recv(1))
-        return end_tls(client, server)
-    return meddle
-
-
-class Links(unittest.TestCase):
-    def make(self, n=3, kind="ecdsa", **options):
-        self.c = TappedCluster(n, **options)
-        self.addCleanup(self.c.close)
-        if KEEP:
-            self.addCleanup(save_logs, self.c, os.path.join(KEEP, self.id()))
-        if kind:
-            self.files = self_signed(NAME, kind)
-            self.c.certify(self.files)
-        return self.c
-
-    def start(self):
-        self.c.start().prepare()
-        return self.settled()
-
-    def settled(self):
-        """The primary, once any standby may take over."""
-        c = self.c
-        primary = c.wait_ready(BOUND)
-        names = {m.name for m in c.others(primary)}
-        c.wait("all standbys vote", lambda: c.durability == "async" or names <= set(c.record().get("voters", [])), BOUND)
-        return primary
-
-    def links_are(self, link):
-        c, primary = self.c, self.settled()
-
-        def shown():
-            members = json.loads(primary.ctl("status", "-o", "json", check=False).stdout)["members"]
-            return {m.get("link") for m in members if m["name"] != primary.name} == {link}
-        c.wait(f"the streams are {link}", lambda: all(m.is_bound() == (link == "tls") for m in c.others(primary)), BOUND, 0.5)
-        c.wait(f"status shows {link}", shown, BOUND, 0.5)
-
-    def is_green(self):
-        self.c.wait("--check=all passes", lambda: self.c["a"].ctl("status", "--check=all", check=False).returncode == 0, BOUND, 0.5)
-
-    def has_problem(self, member, wanted, words=""):
-        self.c.wait(f"{wanted} with '{words}'", lambda: (text := member.problem(wanted)) and words in text, BOUND, 0.3)
-
-    def start_load(self):
-        load = self.c.load(pause=0.03, probe_pause=0.3).start()
-        self.addCleanup(load.stop)
-        self.c.wait_writes(load, 5)
-        return load
-
-    def finish(self, load):
-        self.c.wait_writes(load, 5)
-        load.stop()
-        self.assertEqual(self.c.check(load), 0)
-
-    def mark(self, primary):
-        primary.superuser(f"CREATE TABLE IF NOT EXISTS marks (t text); INSERT INTO marks VALUES ('{MARKER.decode()}')")
-
-    def fail_over(self):
-        old = self.settled()
-        old.kill_all()
-        self.c.wait_primary(BOUND, other_than=old)
-        old.start()
-        return self.settled()
-
+class Links(LinksCase):
     def test_without_a_certificate_all_is_seen_and_nothing_is_wrong(self):
         c = self.make(2, kind=None)
         primary = self.start()
@@ -190,9 +48,13 @@ class Links(unittest.TestCase):
         old = self.start()
         self.links_are("tls")
         self.mark(old)
+        for m in c.others(old):  # their agents then refuse the backup, so it is read over the network
+            m.reload(**{"backup/url": f"file://{backups}/other"})
         old.reload(**{"backup/interval": "24h"})
         c.wait("a backup", lambda: (old.status() or {}).get("archive", {}).get("newest_backup"), 2 * BOUND, 0.5)
         self.assertGreater(old.tap.size(), 10 << 20)
+        self.assertGreater(sum(m.tap.size() for m in c.others(old)), 10 << 20)
+        self.assertIn("over the network", old.ctl("backup", "list", "--config", old.config_file).stdout)
 
         def cut(_client, _server):
             raise ConnectionResetError
@@ -211,11 +73,17 @@ class Links(unittest.TestCase):
 
     def test_a_proxy_gets_no_link(self):
         c = self.make(2, durability="async")
-        primary = self.start()
-        standby = c.others(primary)[0]
+        primary, standby = c.members
+        standby.overrides["tags/no_failover"] = True
+        primary.tap.intercept(denying_tls)
+        c.start()
+        self.has_problem(standby, "postgres.link-fails", "channel binding")
+        self.assertFalse(c.saw(VERIFIER), "the first clone is protected too")
+        primary.tap.intercept(None)
+        c.prepare()
         for proxy in (denying_tls, with_foreign_certificate()):
             self.links_are("tls")
-            self.is_green()
+            c.wait("no problem", lambda: not standby.problem("postgres.link-fails"), BOUND)
             primary.tap.intercept(proxy)
             self.has_problem(standby, "postgres.link-fails", "channel binding")
             self.mark(primary)
@@ -280,11 +148,6 @@ class Links(unittest.TestCase):
         self.links_are("tls")
         self.assertEqual(load.alone(), [])
 
-        before = primary.served()
-        secret.write(self_signed("localhost", "ed25519"))
-        self.has_problem(primary, "postgres.tls", "Ed25519")
-        self.assertEqual(primary.served(), before)
-
         primary.reload(**{"postgresql/parameters/ssl": "off"})
         primary.tap.intercept(None)
         c.wait("the record has followed", lambda: not c.reporting(), BOUND)
@@ -308,20 +171,41 @@ class Links(unittest.TestCase):
         self.finish(load)
         self.assertEqual(c["b"].problem("postgres.link-fails"), "")
 
-    def test_a_bad_certificate_leaves_the_old_one(self):
-        c = self.make(1, durability="async")
-        m, good = self.start(), self_signed(NAME)
+    def test_a_bad_certificate_leaves_the_old_one_and_a_good_one_replaces_it(self):
+        """a serves the member's certificate, and b one of its own that lasts for three minutes."""
+        c = self.make(2, durability="async")
+        ca = authority(c.scratch.path, "ca")
+        c.certify(issue(ca, f"DNS:{NAME}"))
+        secrets = [c["a"].secret, c["b"].serve_own(issue(ca, f"DNS:{NAME}", seconds=180))]
+        self.start()
+        before, good = [m.served() for m in c.members], issue(ca, f"DNS:{NAME}")
+        edwards = self_signed(NAME, "ed25519")
+        c["b"].secret.write({**issue(ca, f"DNS:{NAME}"), "ca.crt": good["ca.crt"] + edwards["ca.crt"]})  # a's agent will show it
         for files, words in (({**good, "tls.crt": good["tls.crt"][:300]}, "tls.crt is no certificate"),
-                             (self_signed(NAME, "ed25519"), "tls.crt has a key or signature"),
+                             ({**edwards, "ca.crt": good["ca.crt"] + edwards["ca.crt"]}, "Ed25519"),
                              ({**good, "tls.key": self.files["tls.key"]}, "tls.key is not the key")):
-            m.secret.write(files)
-            self.has_problem(m, "postgres.tls", words)
-            self.assertEqual(m.served(), self.files["tls.crt"])
-        pid = m.kill_postmaster()
-        c.wait("the server has started again", lambda: m.postmaster_pid() not in (None, pid) and m.accepts_writes(), BOUND)
-        self.assertEqual(m.served(), self.files["tls.crt"])
-        m.secret.write(good)
-        c.wait("the new one is served", lambda: m.served() == good["tls.crt"] and not m.problem("postgres.tls"), BOUND, 0.5)
+            for secret in secrets:
+                secret.write(files)
+            c["b"].reload()
+            for m in c.members:
+                self.has_problem(m, "postgres.tls", words)
+            self.assertEqual([m.served() for m in c.members], before)
+        for m in c.members:
+            pid = m.kill_postmaster()
+            c.wait("the server has started again", lambda: m.postmaster_pid() not in (None, pid), BOUND)
+            primary = self.settled()
+        self.assertEqual([m.served() for m in c.members], before)
+        c.wait_probes(c.members, 3)
+
+        clients = [psycopg2.connect(m.dsn(), sslmode="require") for m in c.members]
+        stream = primary.superuser("SELECT pid FROM pg_stat_replication")
+        for secret in secrets:
+            secret.write(good)
+        c.wait("the new one is served", lambda: all(m.served() == good["tls.crt"] and not m.problem("postgres.tls") for m in c.members), BOUND, 0.5)
+        for client in clients:
+            client.cursor().execute("SELECT 1")
+            client.close()
+        self.assertEqual(primary.superuser("SELECT pid FROM pg_stat_replication"), stream)
 
     def test_an_unusable_certificate_leaves_the_links_plain(self):
         self.make(2, kind="rsa-pss")
@@ -329,12 +213,31 @@ class Links(unittest.TestCase):
         self.links_are("plain")
 
     def test_libpq_that_trusts_another_ca_still_replicates(self):
-        c = self.make(2)
+        c = self.make(2, durability="async")
         other = pki.Secret(os.path.join(c.secrets, "other"), c.own)
         other.write(self_signed("other"))
+        c["b"].overrides["tags/no_failover"] = True
+        c["a"].start()
         c.variables = {"PGSSLROOTCERT": other.path("ca.crt")}
-        self.has_problem(self.start(), "postgres.links-plain", "certificate verify failed")
-        self.links_are("plain")
+        c["b"].start()
+        c.prepare()
+        self.links_are("tls")
+
+        c["b"].stop()  # who insists on that CA still gets the check, even by the shim's environment alone
+        c["b"].start_agent()
+        c.variables["PGSSLMODE"] = "verify-ca"
+        c["b"].start_shim()
+        c.wait("a refusal", lambda: "certificate verify failed" in pathlib.Path(c["b"].pg_log).read_text(errors="replace"), BOUND)
+
+    @unittest.skipUnless(shutil.which("javac") and os.path.exists(PGJDBC), "needs a JDK and libpostgresql-jdbc-java")
+    def test_pgjdbc_verifies_with_the_ca_alone(self):
+        c = self.make(1, durability="async", overrides={"tls/required": True})
+        c.sslmode = "require"
+        c.certify(issue(authority(c.scratch.path, "ca"), f"DNS:{NAME},IP:127.0.0.1"))
+        m = self.start()
+        url = f"jdbc:postgresql://127.0.0.1:{m.pg_port}/{APP}?user={APP}&password={APP}&sslrootcert={m.secret.path('ca.crt')}&sslmode="
+        argv = ["java", "-XX:TieredStopAtLevel=1", "-cp", PGJDBC, os.path.join(os.path.dirname(__file__), "Login.java"), url + "verify-full", url + "disable"]
+        self.assertRegex(subprocess.run(argv, capture_output=True, text=True, timeout=120, check=True).stdout, "^true\n.*pg_hba.conf rejects")
 
     def test_required_closes_plain_text(self):
         c = self.make(2, overrides={"postgresql/hba": ["host all all all md5"]})
