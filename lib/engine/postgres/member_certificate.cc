@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <map>
@@ -84,6 +85,13 @@ bool BreaksChannelBinding(const std::string& pem) {
   return leaf != nullptr && LacksDigest(leaf.get());
 }
 
+std::string KeyModeProblem(const std::string& key_file) {
+  struct stat key = {};
+  if (stat(key_file.c_str(), &key) != 0) return "";
+  const mode_t forbidden = key.st_uid == 0 ? S_IWGRP | S_IXGRP | S_IRWXO : S_IRWXG | S_IRWXO;
+  return (key.st_mode & forbidden) == 0 ? "" : "others may access " + key_file + "; run `chmod 600` on it";
+}
+
 bool MemberCertificate::NeedsLibrary() const { return tls_.offered() && !has_library_.has_value(); }
 
 void MemberCertificate::SetLibrary(const std::string& name) {
@@ -108,8 +116,10 @@ bool MemberCertificate::FallBack(Settings* settings) {
     if (LacksDigest(certificate)) return "is signed with Ed25519 or Ed448, so logins would fail";
     return exists && X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0 ? "has expired" : "";
   };
-  const absl::Status copied = CopyKeyPair(
-      {.cert = cert->second, .key = key->second, .withheld_key = tls_.withheld_key}, copy, unusable);
+  const MemberTls files{.cert = cert->second, .key = key->second, .withheld_key = tls_.withheld_key};
+  const std::string mode = KeyModeProblem(files.key);
+  const absl::Status copied =
+      mode.empty() ? CopyKeyPair(files, copy, unusable) : absl::FailedPreconditionError(mode);
   if (copied.ok() || !exists) return false;  // the agent may not see the files; TlsCheck asks the server
   why_outdated_ = std::string(copied.message());
   cert->second = key->second = copy;

@@ -21,6 +21,8 @@ namespace mainstay::engine::postgres {
 
 // The certificate's signature has no digest (Ed25519, Ed448), so every login with libpq's defaults fails.
 bool BreaksChannelBinding(const std::string& pem);
+// The server's rule: at most 0600 if it owns the file, at most 0640 if root does. "": no fault is seen.
+std::string KeyModeProblem(const std::string& key_file);
 
 inline std::string MemberCopyPath(const Options& options) { return options.data_dir + ".mainstay.tls.pem"; }
 

@@ -72,7 +72,7 @@ absl::StatusOr<ConnectOptions> MemberLinks::OwnLogin(MonoTime deadline) {
         absl::StrCat("no address is found for listen_addresses = '", rows.text(0, 0), "'"));
   const election::Member self{
       .name = options_.member, .db_address = options_.db_address, .db_tls_port = options_.port};
-  MAINSTAY_ASSIGN_OR_RETURN(ConnectOptions login, ReplicationLogin(options_, self));
+  MAINSTAY_ASSIGN_OR_RETURN(ConnectOptions login, leader_.LoginAsStandby(self));
   for (auto& [key, value] : login) {
     if (key == "host") value = absl::StrJoin(std::vector<std::string>(hosts.size(), value), ",");
     if (key == "port") value = rows.text(0, 1);

@@ -135,7 +135,14 @@ absl::Status ReplaceSourceConf(const Target& target, const std::string& dir) {
 }
 
 absl::StatusOr<ConnectOptions> PrimaryClient::OptionsFor(const election::Member& leader) const {
-  return ReplicationLogin(options_, AsRecorded(leader));
+  return LoginAsStandby(AsRecorded(leader));
+}
+
+absl::StatusOr<ConnectOptions> PrimaryClient::LoginAsStandby(const election::Member& server) const {
+  MAINSTAY_ASSIGN_OR_RETURN(ConnectOptions login, ReplicationLogin(options_, server));
+  if (server.name != kTheSource && AbsentCa().empty())
+    std::erase_if(login, [](const auto& option) { return option.first == "sslrootcert"; });
+  return login;
 }
 
 absl::StatusOr<std::unique_ptr<Connection>> PrimaryClient::Connect(const election::Member& leader,

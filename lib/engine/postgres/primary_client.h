@@ -86,6 +86,8 @@ class PrimaryClient {
   absl::Status EnsureSlot(Connection* session, const Target& target, MonoTime deadline);
 
   absl::StatusOr<ConnectOptions> OptionsFor(const election::Member& leader) const;
+  // Heeds a root.crt if the walreceiver does, so that a trial cannot end a stream that would not come back.
+  absl::StatusOr<ConnectOptions> LoginAsStandby(const election::Member& server) const;
   absl::StatusOr<std::string> Conninfo(const election::Member& leader,
                                        const std::string& application_name) const;
   // The role of a standby with this data nonce that streams from the target.

@@ -35,12 +35,6 @@ constexpr char kTlsState[] =
     " WHERE current_setting('ssl')::bool AND current_setting('listen_addresses') <> ''";
 constexpr absl::string_view kSslRequest("\x00\x00\x00\x08\x04\xd2\x16\x2f", 8);
 
-// The server's rule: at most 0600 if it owns the file, at most 0640 if root does.
-std::string ModeProblem(const std::string& key_file, const struct stat& key) {
-  const mode_t forbidden = key.st_uid == 0 ? S_IWGRP | S_IXGRP | S_IRWXO : S_IRWXG | S_IRWXO;
-  return (key.st_mode & forbidden) == 0 ? "" : "others may access " + key_file + "; run `chmod 600` on it";
-}
-
 }  // namespace
 
 absl::StatusOr<std::string> TlsCheck::FindProblem(ControlSession& control, const std::string& data_dir,
@@ -61,7 +55,7 @@ absl::StatusOr<std::string> TlsCheck::FindProblem(ControlSession& control, const
   }
   const std::string version = absl::StrCat(FileVersion(path(0)), FileVersion(path(1)), rows.text(0, 3));
   if (std::exchange(checked_, version) == version) return problem_;
-  problem_ = ModeProblem(path(1), files[1]);
+  problem_ = KeyModeProblem(path(1));
   if (problem_.empty()) problem_ = KeyPairProblem(path(0), path(1), rows.truth(0, 3));
   return problem_;
 }

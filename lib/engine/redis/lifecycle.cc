@@ -45,7 +45,8 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
     if (tries > 0 && !guard_.StartFailed(error_text.empty() ? "its log says why" : error_text)) break;
   }
   MAINSTAY_RETURN_IF_ERROR(started);
-  tls_.EnsureChecked(deadline).IgnoreError();  // the next probe tries again
+  tls_.EnsureChecked(deadline).IgnoreError();     // the next probe tries again
+  link_.PresetTransport(deadline).IgnoreError();  // likewise
   upkeep_.ReviewSoon();
   upkeep_.ReviewIfDue(deadline);
   return absl::OkStatus();

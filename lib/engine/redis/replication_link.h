@@ -54,6 +54,7 @@ class ReplicationLink {
   std::optional<Target> Leader() const;                                  // that this member last followed
   bool PointsAt(const Target& target, const ReplicationFacts& r) const;  // at its plain port or its TLS port
   void KeepTransport(const Info& info, MonoTime deadline);               // with each probe
+  absl::Status PresetTransport(MonoTime deadline);                       // of a server without a link
   absl::Status Leave(MonoTime deadline);                                 // the agent ends
 
   void OnStart() { Reset(kNoPrimary); }
@@ -64,7 +65,7 @@ class ReplicationLink {
  private:
   static constexpr char kNoPrimary[] = "127.0.0.1:1";  // what a closed server follows
 
-  absl::Status SetTransport(bool tls, MonoTime deadline);
+  absl::Status SetTransport(bool tls, MonoTime deadline, bool urgent = true);
   absl::Status Repoint(const Target& leader, const ReplicationFacts& r, MonoTime deadline);
   bool MayReconnect(const Target& leader, const ReplicationFacts& r, MonoTime deadline);
   void Reset(const char* upstream) {

@@ -19,12 +19,19 @@ constexpr Duration kDiagnoseInterval = std::chrono::seconds(5);
 }  // namespace
 
 // Setting it makes the server load its TLS files, which may be bad just now. A build without TLS may lack it.
-absl::Status ReplicationLink::SetTransport(bool tls, MonoTime deadline) {
+absl::Status ReplicationLink::SetTransport(bool tls, MonoTime deadline, bool urgent) {
   MAINSTAY_ASSIGN_OR_RETURN(const Reply reply, server_.Ask({"CONFIG", "GET", "tls-*"}, deadline));
   NamedValues values = ReadConfigReply(reply);
   if ((values["tls-replication"] == "yes") == tls) return absl::OkStatus();
   if (tls && values["tls-port"] == "0") return absl::FailedPreconditionError("this server has no TLS port");
+  if (!urgent && !tls_.FilesProblem(values).empty()) return absl::OkStatus();  // TlsCheck reports it
   return server_.Ask({"CONFIG", "SET", "tls-replication", tls ? "yes" : "no"}, deadline).status();
+}
+
+// Without a link, and while the files are good: then a failover does not load them.
+absl::Status ReplicationLink::PresetTransport(MonoTime deadline) {
+  return tls_.listening() == 0 ? absl::OkStatus()
+                               : SetTransport(tls_.port() != 0, deadline, /*urgent=*/false);
 }
 
 std::optional<Target> ReplicationLink::Leader() const {
@@ -86,7 +93,7 @@ void ReplicationLink::KeepTransport(const Info& info, MonoTime deadline) {
   const std::optional<Target> leader = Leader();
   absl::Status kept;
   if (r.role == Role::kPrimary) {
-    if (tls_.listening() != 0) kept = SetTransport(tls_.port() != 0, deadline);  // ahead of a failover
+    kept = PresetTransport(deadline);
   } else if (leader.has_value() && (tls_.listening() != 0 || r.primary_port != leader->address.port) &&
              AttachedTo(*leader, info, deadline)) {
     kept = Repoint(*leader, r, deadline);

@@ -143,12 +143,7 @@ absl::Status TlsCheck::GreetOwn(const std::shared_ptr<SSL_CTX>& context, MonoTim
 }
 
 void TlsCheck::Decide(NamedValues values, bool greet, MonoTime deadline) {
-  if (!options_.tls.required) {
-    if (guard_.Active().plain_links) return Withdraw(absl::UnimplementedError("tls-replication is no"));
-    // Behind a port mapping, that number may lead to another server.
-    if (ParseHostPort(options_.db_address).value_or(HostPort{}).port != options_.port)
-      return Withdraw(absl::UnimplementedError("advertise.database has another port than redis.port"));
-  }
+  if (const std::string why = own_.WhyPlain(); !why.empty()) return Withdraw(absl::UnimplementedError(why));
   values = own_.WithFallback(std::move(values));  // the recorder and the next agent read these files too
   const absl::StatusOr<ClientFiles> found = ClientFilesOf(values, options_.data_dir);
   const auto fresh = found.ok() ? MakeMemberContext(*found) : found.status();

@@ -1,6 +1,8 @@
 #include "lib/engine/redis/tls_port.h"
 
 #include <fcntl.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -39,13 +41,35 @@ std::string UsageProblem(X509* certificate, bool as_client) {
   return X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0 ? "has expired" : "";
 }
 
-absl::Status CopyCa(const std::string& file, const std::string& copy) {
+// Whether a replica would accept the chain in `cert` now.
+bool IsTrusted(const std::string& cert, const std::string& ca, bool as_client) {
+  const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_server_method()), &SSL_CTX_free);
+  const bool trusted = context != nullptr &&
+                       SSL_CTX_use_certificate_chain_file(context.get(), cert.c_str()) == 1 &&
+                       SSL_CTX_load_verify_file(context.get(), ca.c_str()) == 1 &&
+                       SSL_CTX_build_cert_chain(context.get(), SSL_BUILD_CHAIN_FLAG_UNTRUSTED) == 1 &&
+                       UsageProblem(SSL_CTX_get0_certificate(context.get()), as_client).empty();
+  ERR_clear_error();
+  return trusted;
+}
+
+std::string LinkProblem(X509* leaf, const MemberTls& files, bool as_client) {
+  std::string usage = UsageProblem(leaf, as_client);
+  return !usage.empty() || IsTrusted(files.cert, files.ca, as_client)
+             ? usage
+             : "has no chain to a root in " + files.ca;
+}
+
+// `served`: a certificate that must stay trusted, or "".
+absl::Status CopyCa(const std::string& file, const std::string& copy, const std::string& served) {
   constexpr size_t kMaxCa = 1 << 20;
   MAINSTAY_ASSIGN_OR_RETURN(const std::string ca, ReadMountedFile(file, kMaxCa));
   if (!ca.empty() && ca == ReadFile(copy, kMaxCa).value_or("")) return absl::OkStatus();
   if (ca.find("-----END CERTIFICATE-----", ca.rfind("-----BEGIN CERT")) == std::string::npos ||
       !net::MakeClientContext(ca, "", "").ok())
     return absl::FailedPreconditionError(file + " is incomplete");
+  if (IsTrusted(served, copy, false) && !IsTrusted(served, file, false))
+    return absl::FailedPreconditionError(file + " lacks the root of the server's certificate");
   return AtomicWriteFile(copy, ca, {.mode = 0600});
 }
 
@@ -89,9 +113,12 @@ NamedValues TlsPort::Wanted() const {
 
 absl::Status TlsPort::CopyFiles() {
   if (Wanted().empty()) return KeepFallback(guard_.Active().parameters);
-  MAINSTAY_RETURN_IF_ERROR(
-      CopyKeyPair(options_.tls, PairPath(), [](X509* leaf) { return UsageProblem(leaf, true); }));
-  return CopyCa(options_.tls.ca, CaPath());
+  const auto unusable = [this](X509* leaf) {
+    return IsTrusted(PairPath(), CaPath(), true) ? LinkProblem(leaf, options_.tls, true)
+                                                 : UsageProblem(leaf, true);
+  };
+  MAINSTAY_RETURN_IF_ERROR(CopyKeyPair(options_.tls, PairPath(), unusable));
+  return CopyCa(options_.tls.ca, CaPath(), PairPath());
 }
 
 // Those of the user, without a key that has a passphrase.
@@ -109,18 +136,30 @@ MemberTls TlsPort::FilesOf(NamedValues values) const {
 
 absl::Status TlsPort::KeepFallback(NamedValues values) const {
   const MemberTls files = FilesOf(values);
+  const std::string pair = FallbackPath(options_.shim_socket, files.cert, files.key);
+  const std::string ca = FallbackPath(options_.shim_socket, files.ca);
+  const bool for_members = WhyPlain().empty();
+  const bool as_client = values["tls-auth-clients"] != "no" && values["tls-client-cert-file"].empty();
+  // What only the members need counts only while the former pair gives it to them.
+  const auto unusable = [&](X509* leaf) {
+    return for_members && IsTrusted(pair, ca, as_client) ? LinkProblem(leaf, files, as_client)
+                                                         : UsageProblem(leaf, false);
+  };
   if (!files.key.empty()) {
-    const bool as_client = values["tls-auth-clients"] != "no" && values["tls-client-cert-file"].empty() &&
-                           !guard_.Active().plain_links;
-    const std::string copy = FallbackPath(options_.shim_socket, files.cert, files.key);
-    const absl::Status copied =
-        CopyKeyPair(files, copy, [&](X509* leaf) { return UsageProblem(leaf, as_client); });
-    if (HasCopy(copy)) MAINSTAY_RETURN_IF_ERROR(copied);
+    const absl::Status copied = CopyKeyPair(files, pair, unusable);
+    if (HasCopy(pair)) MAINSTAY_RETURN_IF_ERROR(copied);
   }
   if (files.ca.empty()) return absl::OkStatus();
-  const std::string copy = FallbackPath(options_.shim_socket, files.ca);
-  const absl::Status copied = CopyCa(files.ca, copy);
-  return HasCopy(copy) ? copied : absl::OkStatus();
+  const absl::Status copied = CopyCa(files.ca, ca, for_members ? pair : "");
+  return HasCopy(ca) ? copied : absl::OkStatus();
+}
+
+std::string TlsPort::WhyPlain() const {
+  if (options_.tls.required) return "";
+  if (guard_.Active().plain_links) return "tls-replication is no";
+  // Behind a port mapping, that number may lead to another server.
+  const bool mapped = ParseHostPort(options_.db_address).value_or(HostPort{}).port != options_.port;
+  return mapped ? "advertise.database has another port than redis.port" : "";
 }
 
 NamedValues TlsPort::WithFallback(NamedValues values) const {

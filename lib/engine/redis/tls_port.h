@@ -26,8 +26,9 @@ class TlsPort {
   TlsPort(const Instance& instance, Server& server)
       : options_(instance.options), guard_(instance.guard), board_(instance.board), server_(server) {}
 
-  NamedValues Wanted() const;  // parameters for the member's certificate; empty: the server does not get it
-  absl::Status CopyFiles();    // an error leaves the former copies
+  NamedValues Wanted() const;    // parameters for the member's certificate; empty: the server does not get it
+  absl::Status CopyFiles();      // an error leaves the former copies
+  std::string WhyPlain() const;  // the setting that keeps this member's links plain, or ""
   // Updates the last good copies of the files that these parameters name (FallbackPath). Fails only if a file is
   // bad and has such a copy: the agent need not see the files at all.
   absl::Status KeepFallback(NamedValues values) const;

@@ -3,7 +3,6 @@
 
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the rolling upgrade begins on those programs; otherwise with `tls.database: false`."""
 import os
-import pathlib
 import shutil
 import subprocess
 import sys
@@ -227,7 +226,7 @@ class Links(LinksCase):
         c["b"].start_agent()
         c.variables["PGSSLMODE"] = "verify-ca"
         c["b"].start_shim()
-        c.wait("a refusal", lambda: "certificate verify failed" in pathlib.Path(c["b"].pg_log).read_text(errors="replace"), BOUND)
+        self.has_problem(c["b"], "postgres.link-fails", "certificate verify failed")
 
     @unittest.skipUnless(shutil.which("javac") and os.path.exists(PGJDBC), "needs a JDK and libpostgresql-jdbc-java")
     def test_pgjdbc_verifies_with_the_ca_alone(self):

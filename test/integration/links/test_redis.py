@@ -80,26 +80,34 @@ class Links(LinksCase):
         c.wait_green()
 
     def test_a_proxy_gets_no_link(self):
-        c = self.cluster(2).start()
-        primary = c.wait_links()
-        [replica] = c.others(c.ready())
+        """Not even at the first contact, nor after a lost volume."""
+        c = self.cluster(2)
+        primary, replica = c.members
+        replica.overrides["tags/no_failover"] = True
+        primary.tls_tap.intercept(ending_tls(self_signed(NAME)))
+        c.start()
+        replica.wait_problem("redis.link-fails", "is not trusted")
 
         def plain(client, _server):
             client.sendall(b"+PONG\r\n")
             return client, socket.create_connection(("127.0.0.1", primary.pg_port))
-        for meddle, words in ((ending_tls(self_signed(NAME)), "is not trusted"), (plain, "TLS handshake"), (drop, "no answer")):
-            replica.agent.terminate(BOUND)
+        for meddle, words in ((plain, "TLS handshake"), (drop, "no answer")):
+            replica.kill_all()
+            replica.wipe()
             primary.tls_tap.intercept(meddle)
-            replica.start_agent()
+            replica.start()
             replica.wait_problem("redis.link-fails", words)
             self.assertEqual(replica.info()["master_link_status"], "down")
-        primary.tls_tap.intercept(None)
-        c.ready()
-        c.wait_green()
-        self.assertFalse(c.saw(c.password()))
+            primary.tls_tap.intercept(None)
+            c.ready()
+        replica.agent.terminate(BOUND)  # its server still reconnects, and by TLS
+        primary.call("CLIENT", "KILL", "TYPE", "replica")
+        primary.call("SET", MARKER, 1)
+        c.caught_up(primary, [replica])
+        self.assertFalse(c.saw(c.password()) or c.saw(MARKER))
 
     def test_a_restarted_agent_lets_the_server_reconnect(self):
-        c = self.cluster(2).start()
+        c = self.cluster(2).start_plain()
         primary = c.wait_links()
         [replica] = c.others(c.ready())
         replica.restart_agent()
@@ -111,10 +119,10 @@ class Links(LinksCase):
         self.assertFalse(c.saw(MARKER))
 
     def test_the_agent_needs_no_key(self):
-        """As in a pod, where it is not mounted."""
         c = self.cluster(2)
+        shared = c.authority("Example CA")
         for m in c.members:
-            m.serve_own(c.issue())
+            m.serve_own(c.issue(shared))
             key = os.path.join(m.home, "locked.key")
             pki.run("pkey", "-in", m.parameters["tls-key-file"], "-aes128", "-passout", "pass:locked", "-out", key)
             c.own(key)
@@ -123,7 +131,7 @@ class Links(LinksCase):
         load = self.start_load(c.start())
         self.fail_over(c, load)
         self.finish(c, load)
-        c.wait_links()
+        c.wait_links().wait_problem("redis.shared-ca", "Example CA")
         self.assertFalse(c.saw(c.password()))
 
     def test_bad_files_leave_the_old_certificate(self):
@@ -134,9 +142,10 @@ class Links(LinksCase):
         served, good = [pki.served(m.tls_port) for m in c.members], c.issue()
         secrets = [c["a"].secret, c["b"].own_secret, c["c"].own_secret]
         half = ({**good, "tls.crt": good["tls.crt"][:200]}, "tls.crt is no certificate")
-        wrong = ({**good, "tls.key": c.issue()["tls.key"]}, "tls.key is not the key")
+        wrong = ({**good, "tls.key": c.issue(kind="ed25519")["tls.key"]}, "tls.key is not the key")
         usage = (c.issue(usage="serverAuth"), "tls.crt lacks the usage clientAuth")
-        for faults in ((half, wrong, usage), (wrong, usage, half)):
+        foreign = ({**c.issue(c.authority("other")), "ca.crt": good["ca.crt"]}, "tls.crt has no chain")
+        for faults in ((half, wrong, usage), (wrong, foreign, half)):
             for secret, (files, _) in zip(secrets, faults):
                 secret.write(files)
             for m, (_, words) in zip(c.members, faults):
@@ -145,11 +154,59 @@ class Links(LinksCase):
             c.lead_by(c.others(c.ready())[0])
             c.wait_links()
             self.assertEqual([pki.served(m.tls_port) for m in c.members], served)
+        c["c"].restart_agent()
+        c.lead_by(c["c"])
+        c.ready()
+        pid = c["b"].kill_server()
+        c.wait("b has started again", lambda: c["b"].server_pid() not in (None, pid) and c["b"].info(), BOUND)
+        c.ready()
+        c.wait_links()
+        self.assertEqual([pki.served(m.tls_port) for m in c.members], served)
+        if RECORDED:
+            c.wait("the recorder reaches a replica", lambda: any(m.is_recorded() for m in c.others(c["c"])), BOUND)
         for secret in secrets:
             secret.write(good)
         c.wait("the new certificate", lambda: all(pki.served(m.tls_port) == good["tls.crt"] for m in c.members), BOUND, 0.5)
         c.wait_green()
         self.assertFalse(c.saw(c.password()))
+
+    def test_a_short_certificate_is_renewed_and_another_expires(self):
+        c = self.cluster(2)
+        for m in c.members:
+            m.serve_own(c.issue(seconds=180))
+        primary, new, short = c.start().wait_links(), c.issue(kind="ed25519"), c.issue(seconds=35)
+        [replica] = c.others(primary)
+        files = primary.secret.config()
+        client = redis.Redis(FRONT, primary.tls_port, username="root", password=PASSWORD, ssl=True, ssl_ca_certs=files["ca"], ssl_certfile=files["cert"],
+                             ssl_keyfile=files["key"], socket_timeout=BOUND)
+
+        def sessions():
+            return client.client_id(), [s["id"] for s in client.client_list("replica") if s["user"].startswith("mainstay-repl-")]
+        before = sessions()
+        primary.own_secret.write(new)
+        replica.own_secret.write(short)
+        replica.reload()
+        c.wait("both are served", lambda: [pki.served(m.tls_port) for m in (primary, replica)] == [new["tls.crt"], short["tls.crt"]], 60, 0.5)
+        c.wait("the expiry", lambda: "expired" in replica.problem("redis.links-plain"), 35 + BOUND, 0.5)
+        self.assertEqual(sessions(), before)
+        self.assertNotEqual(primary.ctl("status", "--check=all", check=False).returncode, 0)
+        primary.call("CLIENT", "KILL", "TYPE", "replica")
+        replica.wait_problem("redis.link-fails")
+        self.assertFalse(c.saw(c.password()))
+
+    def test_a_primary_without_any_port_hands_over(self):
+        c = self.cluster(2)
+        c["b"].overrides["tls/database"] = False
+        c.start().ready()
+        c.lead_by(c["b"])
+        c.ready().call("SET", MARKER, 1)
+        with socket.create_server(("127.0.0.1", c["b"].tls_port)):
+            c["b"].overrides.update({"tls/database": None, "tls/required": True})
+            c["b"].agent.kill()  # a stop would hand over by itself
+            c["b"].start_agent()
+            c.wait("a takes over", c["a"].accepts_writes, BOUND)
+            self.assertEqual(int(c["a"].call("GET", MARKER)), 1)
+            c["b"].wait_problem("redis.links-plain", "tls-port")
 
     def test_required_closes_plain_text(self):
         c = self.cluster(2).start()
@@ -183,7 +240,7 @@ class MadeForPlainLinks(LinksCase):
         for m in c.members:
             m.tls_tap.intercept(drop)
         with socket.create_server(("127.0.0.1", c["c"].tls_port)):
-            c.start().wait_links(plain=c.members)
+            c.start_plain().wait_links(plain=c.members)
             c["a"].wait_problem("redis.links-plain", "Links to b")
             c["c"].wait_problem("redis.links-plain", "tls-port")
             load = self.start_load(c)
@@ -197,14 +254,26 @@ class MadeForPlainLinks(LinksCase):
         self.finish(c, load)
         self.assertEqual([m.copies() for m in c.members], copies)
         c.wait_green()
+        replica = c.others(primary)[0]  # once TLS has worked, there is no way back
+        replica.agent.terminate(BOUND)
+        primary.tls_tap.intercept(drop)
+        replica.start_agent()
+        replica.wait_problem("redis.link-fails", "no answer")
+        self.assertEqual(replica.info()["master_link_status"], "down")
 
     def test_another_ca_and_none(self):
         c = self.cluster(3)
+        c.overrides["tls/database"] = False
+        c.start().ready()
+        del c.overrides["tls/database"]
         for m in c.members[1:]:
             m.serve_own(c.issue(c.authority(f"ca-{m.name}")))
         del c["c"].parameters["tls-ca-cert-file"]
         c["c"].parameters["tls-auth-clients"] = "no"
-        c.start().wait_links(plain=c.members)
+        for m in c.members:
+            m.restart_agent()
+            c.ready()
+        c.wait_links(plain=c.members)
         c["a"].wait_problem("redis.links-plain", "is not trusted")
         load = self.start_load(c)
         self.fail_over(c, load)
@@ -212,7 +281,7 @@ class MadeForPlainLinks(LinksCase):
         self.assertEqual(c["c"].problem("redis.links-plain"), "")
 
     def test_an_own_certificate_is_added_by_a_reload_and_expires(self):
-        c = self.cluster(2).start()
+        c = self.cluster(2).start_plain()
         primary, files = c.wait_links(), c.issue(seconds=15)
         load = self.start_load(c)
         primary.serve_own(files)

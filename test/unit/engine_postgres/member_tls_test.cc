@@ -61,10 +61,15 @@ TEST_F(MemberCertificates, TheUsersFilesFallBackButNeverToTheAgentsKey) {
   Put("agent", agent.key);
   Settings own;
   own.parameters = {{"ssl", "on"}, {"ssl_cert_file", dir_ + "/cert"}, {"ssl_key_file", dir_ + "/key"}};
+  const auto set_mode = [&](int mode) {
+    std::filesystem::permissions(dir_ + "/key", std::filesystem::perms(mode));
+  };
+  set_mode(0600);
   EXPECT_EQ(Served(own), "");
-  Put("key", Issue().key);
+  set_mode(0644);
   EXPECT_THAT(Served(own), HasSubstr(first_.key));
   Install(agent);
+  set_mode(0600);
   EXPECT_THAT(Served(own), HasSubstr(first_.key));
   EXPECT_THAT(why_, HasSubstr("the agent's key"));
   own.parameters["ssl_cert_file"] = dir_ + "/unseen";
