@@ -89,6 +89,15 @@ class Installed(Releases):
     def left(self, paths: list[str]) -> list[str]:
         return [path for path in paths if self.server.api.request("GET", path)[0] != 404]
 
+    def test_running_brokers_keep_their_ip_family(self) -> None:
+        self.apply(RABBITMQ, {"ipFamily": "IPv6"})
+        self.apply(RABBITMQ, {"ipFamily": "IPv4"})
+        path = f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/pg"
+        ready = {**self.server.api.get(path), "status": {"replicas": 3, "readyReplicas": 3}}
+        self.assertEqual(self.server.api.request("PUT", path + "/status", ready)[0], 200)
+        self.refused(RABBITMQ, {"ipFamily": "IPv6"}, "run on IPv4")
+        self.apply(RABBITMQ, {"ipFamily": "IPv4"})
+
     def test_the_lock_of_deleted_volumes_goes_and_that_of_a_running_release_stays(self) -> None:
         for chart in (CHART, REDIS, RABBITMQ):
             with self.subTest(chart=chart):

@@ -165,6 +165,16 @@ With rabbitmq.tlsOnly only the TLS ones: AMQP in plain text is on loopback then,
 {{- toJson $out -}}
 {{- end -}}
 
+{{/* Brokers of different IP families do not reach each other, so a rolling update would stop at the first pod. */}}
+{{- define "rabbitmq.checkIpFamily" -}}
+{{- $name := include "mainstay.fullname" . -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | default dict -}}
+{{- $family := ternary "IPv6" "IPv4" (contains "[$(POD_IP)]" (toJson $installed.spec)) -}}
+{{- if and (gt (int (dig "status" "readyReplicas" 0 $installed)) 1) (ne $family (.Values.ipFamily | default "IPv4")) -}}
+{{- fail (printf "ipFamily: the brokers of %s run on %s, and a rolling update cannot change that. Keep the value, or stop all brokers first" $name $family) -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The value definitionsSecret, which reused values of an older chart do not have. JSON. */}}
 {{- define "rabbitmq.definitionsSecret" -}}
 {{- toJson (merge (deepCopy (.Values.rabbitmq.definitionsSecret | default dict)) (dict "name" "" "key" "definitions.json")) -}}
