@@ -11,6 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
+#include "lib/net/chain.h"
 #include "lib/net/stream.h"
 #include "lib/net/tls_server.h"
 
@@ -139,6 +141,32 @@ SSL_CTX* TlsServer::Context(const TlsPems& texts) {
         {{"error", made.status()}});
   }
   return context_.get();
+}
+
+std::string ChainProblem(const std::string& ca, const std::string& chain, int64_t unix_seconds) {
+  const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_client_method()), &SSL_CTX_free);
+  const std::shared_ptr<STACK_OF(X509)> sent(sk_X509_new_null(),
+                                             [](STACK_OF(X509) * all) { sk_X509_pop_free(all, &X509_free); });
+  const std::shared_ptr<X509_STORE_CTX> path(X509_STORE_CTX_new(), &X509_STORE_CTX_free);
+  const Bio text = Memory(chain);
+  if (context == nullptr || sent == nullptr || path == nullptr || text == nullptr) return Reason();
+  if (ca.empty() || !AddAuthorities(context.get(), ca).ok()) return "there is no CA";
+  while (const Cert next{PEM_read_bio_X509(text.get(), nullptr, &NoPassword, nullptr)}) {
+    if (X509_add_cert(sent.get(), next.get(), X509_ADD_FLAG_UP_REF) != 1) return Reason();
+  }
+  X509* const leaf = sk_X509_value(sent.get(), 0);
+  if (leaf == nullptr ||
+      X509_STORE_CTX_init(path.get(), SSL_CTX_get_cert_store(context.get()), leaf, sent.get()) != 1)
+    return Reason();
+  X509_STORE_CTX_set_time(path.get(), 0, unix_seconds);
+  const bool valid = X509_verify_cert(path.get()) == 1;
+  ERR_clear_error();
+  return valid ? "" : X509_verify_cert_error_string(X509_STORE_CTX_get_error(path.get()));
+}
+
+std::string RenewalProblem(const std::string& ca, const std::string& current, const std::string& next) {
+  const int64_t now = UnixMillis() / 1000;
+  return ChainProblem(ca, current, now).empty() ? ChainProblem(ca, next, now) : "";
 }
 
 std::string FirstBundle(const std::vector<std::string>& paths) {

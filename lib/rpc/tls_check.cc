@@ -13,6 +13,7 @@
 #include "lib/base/wall_clock.h"
 #include "lib/certs/authority.h"
 #include "lib/certs/openssl.h"
+#include "lib/net/chain.h"
 #include "lib/rpc/tls_files.h"
 
 namespace mainstay::rpc {
@@ -22,12 +23,9 @@ constexpr size_t kMaxCertificates = 256;
 
 using certs::Bio;
 using certs::Certificate;
-using certs::Deleter;
 using certs::Key;
 using certs::NoPassphrase;
 using certs::Text;
-using Store = std::unique_ptr<X509_STORE, Deleter<X509_STORE, X509_STORE_free>>;
-using StoreContext = std::unique_ptr<X509_STORE_CTX, Deleter<X509_STORE_CTX, X509_STORE_CTX_free>>;
 
 std::vector<Certificate> ReadCertificates(const std::string& pem) {
   std::vector<Certificate> out;
@@ -110,24 +108,6 @@ absl::Status CheckKey(const X509* leaf, const std::string& key_pem) {
   return match ? absl::OkStatus() : Wrong("tls.key does not belong to the first certificate of tls.cert");
 }
 
-// "" or why our own authorities do not accept our own certificate. CheckTls checks the dates.
-std::string CheckSigner(const std::vector<Certificate>& chain, const std::vector<Certificate>& authorities) {
-  const Store store(X509_STORE_new());
-  const StoreContext context(X509_STORE_CTX_new());
-  STACK_OF(X509)* untrusted = sk_X509_new_null();
-  for (const Certificate& c : chain) sk_X509_push(untrusted, c.get());
-  for (const Certificate& c : authorities) X509_STORE_add_cert(store.get(), c.get());
-  std::string problem;
-  if (X509_STORE_CTX_init(context.get(), store.get(), chain[0].get(), untrusted) == 1) {
-    X509_STORE_CTX_set_flags(context.get(), X509_V_FLAG_NO_CHECK_TIME);
-    if (X509_verify_cert(context.get()) != 1)
-      problem = X509_verify_cert_error_string(X509_STORE_CTX_get_error(context.get()));
-  }
-  sk_X509_free(untrusted);
-  ERR_clear_error();
-  return problem;
-}
-
 }  // namespace
 
 TlsDates DatesOf(const std::string& pem) {
@@ -158,7 +138,7 @@ absl::StatusOr<TlsMaterial> CheckTls(const std::string& ca, const std::string& c
                        [](const auto& a, const auto& b) { return Expires(a.get()) < Expires(b.get()); });
   out.ca_issued = Seconds(X509_get0_notBefore(first->get()));
   out.ca_expires = Expires(first->get());
-  const std::string signer = CheckSigner(chain, authorities);
+  const std::string signer = net::ChainProblem(ca, cert, now);
   if (out.expires <= now) {
     out.warning = absl::StrCat("the certificate expired at ", FormatUtcSeconds(out.expires * 1000),
                                ": other members refuse it; renew it");

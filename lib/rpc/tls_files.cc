@@ -6,6 +6,7 @@
 #include "lib/base/log.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/wall_clock.h"
+#include "lib/net/chain.h"
 
 namespace mainstay::rpc {
 namespace {
@@ -69,6 +70,13 @@ std::shared_ptr<const TlsMaterial> TlsFiles::Current() {
   if (read.ok() && read->expires <= wall && current_->expires > wall) {
     read = absl::FailedPreconditionError(
         absl::StrCat("the certificate in tls.cert expired at ", FormatUtcSeconds(read->expires * 1000)));
+  }
+  const std::string worse = read.ok() ? net::RenewalProblem(read->ca, current_->cert, read->cert) : "";
+  if (!worse.empty()) {
+    seen_ = {};  // time alone may change the answer
+    read = absl::FailedPreconditionError(
+        absl::StrCat("tls.ca does not accept the chain in tls.cert (", worse, ")"));
+    if (problem_ == read.status().message()) return current_;
   }
   if (!read.ok()) {
     problem_ = std::string(read.status().message());

@@ -14,8 +14,10 @@
 #include "lib/base/file.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/common/certificate_watch.h"
 #include "lib/engine/common/key_pair.h"
+#include "lib/net/chain.h"
 #include "lib/net/listener.h"
 #include "lib/rabbitmq/cluster/disk.h"
 #include "lib/shim/wire/advanced_config.h"
@@ -55,15 +57,9 @@ absl::Status CheckForBrokers(const RabbitmqConfig& c, const std::string& ca) {
     return refuse(c.tls.cert, " lacks the DNS name ", c.tls_name);
   if (X509_NAME_cmp(X509_get_subject_name(leaf), X509_get_issuer_name(leaf)) == 0)
     return refuse(c.tls.cert, " is self-signed, or has its CA's subject");
-  STACK_OF(X509)* issuers = nullptr;
-  SSL_CTX_get0_chain_certs(context->get(), &issuers);
-  const std::shared_ptr<X509_STORE_CTX> path(X509_STORE_CTX_new(), &X509_STORE_CTX_free);
-  if (path == nullptr ||
-      X509_STORE_CTX_init(path.get(), SSL_CTX_get_cert_store(context->get()), leaf, issuers) != 1)
-    return refuse("OpenSSL has no memory");
-  if (X509_verify_cert(path.get()) == 1) return absl::OkStatus();
-  return refuse(c.tls.cert, " is not valid under a root in ", c.tls.ca, ": ",
-                X509_verify_cert_error_string(X509_STORE_CTX_get_error(path.get())));
+  const std::string problem = net::ChainProblem(ca, chain, UnixMillis() / 1000);
+  if (problem.empty()) return absl::OkStatus();
+  return refuse(c.tls.cert, " is not valid under a root in ", c.tls.ca, ": ", problem);
 }
 
 absl::Status RemoveCopy(const std::string& path) {

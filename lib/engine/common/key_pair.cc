@@ -8,20 +8,28 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "lib/base/file.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/net/chain.h"
 
 namespace mainstay::engine {
 namespace {
 
 constexpr size_t kMaxPemBytes = 1 << 20;
 
+// OpenSSL skips a byte order mark only at the start of a file, and the copy joins two files.
+absl::StatusOr<std::string> ReadPem(const std::string& path) {
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, ReadMountedFile(path, kMaxPemBytes));
+  return std::string(absl::StripPrefix(text, "\xEF\xBB\xBF"));
+}
+
 absl::StatusOr<std::string> ReadPair(const MemberTls& tls) {
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string chain, ReadMountedFile(tls.cert, kMaxPemBytes));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string chain, ReadPem(tls.cert));
   if (tls.key.empty()) return chain;
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string key, ReadMountedFile(tls.key, kMaxPemBytes));
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string key, ReadPem(tls.key));
   return chain == key ? chain : absl::StrCat(chain, "\n", key);
 }
 
@@ -76,13 +84,18 @@ absl::Status CopyKeyPair(const MemberTls& tls, const std::string& copy, const Ce
   if (const auto present = ReadPasswordFile(copy, pair.size()); present.ok() && *present == pair)
     return absl::OkStatus();
   // A parameter or a symbolic link could name it.
-  const std::string withheld =
-      tls.withheld_key.empty() ? "" : ReadMountedFile(tls.withheld_key, kMaxPemBytes).value_or("");
+  const std::string withheld = tls.withheld_key.empty() ? "" : ReadPem(tls.withheld_key).value_or("");
   if (!withheld.empty() && absl::StrContains(pair, withheld))
     return absl::FailedPreconditionError(tls.key + " is the agent's key, which the server must not get");
   const std::string problem = LoadProblem(tls, pair, unusable);
   ERR_clear_error();  // libpq reads this thread's queue
   if (!problem.empty()) return absl::FailedPreconditionError(problem);
+  const std::string worse =
+      tls.ca.empty() ? ""
+                     : net::RenewalProblem(ReadPem(tls.ca).value_or(""), ReadPem(copy).value_or(""), pair);
+  if (!worse.empty())
+    return absl::FailedPreconditionError(
+        absl::StrCat("the chain in ", tls.cert, " is not valid under a root in ", tls.ca, ": ", worse));
   return AtomicWriteFile(copy, pair, {.mode = 0600});
 }
 

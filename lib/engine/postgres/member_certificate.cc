@@ -116,7 +116,11 @@ bool MemberCertificate::FallBack(Settings* settings) {
     if (LacksDigest(certificate)) return "is signed with Ed25519 or Ed448, so logins would fail";
     return exists && X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0 ? "has expired" : "";
   };
-  const MemberTls files{.cert = cert->second, .key = key->second, .withheld_key = tls_.withheld_key};
+  // In a pod the files are a Secret, whose ca.crt the clients have.
+  const std::string ca =
+      cert->second.ends_with("/tls.crt") && !tls_.offered() ? DirName(cert->second) + "/ca.crt" : "";
+  const MemberTls files{
+      .ca = ca, .cert = cert->second, .key = key->second, .withheld_key = tls_.withheld_key};
   const std::string mode = KeyModeProblem(files.key);
   const absl::Status copied =
       mode.empty() ? CopyKeyPair(files, copy, unusable) : absl::FailedPreconditionError(mode);

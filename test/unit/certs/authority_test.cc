@@ -101,11 +101,12 @@ TEST(Authority, NoCertificateOutlivesItsSigner) {
 
 TEST(Authority, RenewedCaVerifiesOldCertificates) {
   const Made a = Issue("pg", {.identity = {"pg", Role::kAgent, "a"}});
-  const auto longer = a.ca.Renew(3650, kNow + 3000 * kDay);
+  const int64_t later = kNow + 10 * kDay;
+  const auto longer = a.ca.Renew(3650, later);
   ASSERT_TRUE(longer.ok()) << longer.status();
   EXPECT_EQ(longer->key(), a.ca.key());
   EXPECT_EQ(longer->cluster(), "pg");
-  const auto taken = rpc::CheckTls(longer->cert(), a.cert, a.key, "agent.pg.mainstay", kNow);
+  const auto taken = rpc::CheckTls(longer->cert(), a.cert, a.key, "agent.pg.mainstay", later);
   ASSERT_TRUE(taken.ok()) << taken.status();
   EXPECT_EQ(taken->warning, "");
 }

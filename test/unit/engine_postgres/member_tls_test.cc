@@ -97,6 +97,22 @@ TEST_F(MemberCertificates, ABadRenewalLeavesTheFormerPair) {
   EXPECT_EQ(why_, "");
 }
 
+TEST_F(MemberCertificates, ARenewalWaitsUntilTheCaAcceptsIt) {
+  const certs::KeyPair next = *certs::MakeNamedAuthority("b", 2, UnixMillis() / 1000);
+  Put("ca", first_.cert);
+  const std::string before = Served();
+  Install(next);
+  EXPECT_EQ(Served(), before);
+  EXPECT_THAT(why_, HasSubstr("not valid under a root in " + dir_));
+  Put("ca", first_.cert + next.cert);
+  EXPECT_THAT(Served(), HasSubstr(next.cert));
+}
+
+TEST_F(MemberCertificates, FilesMayHaveAByteOrderMark) {
+  Install({"\xEF\xBB\xBF" + first_.cert, "\xEF\xBB\xBF" + first_.key});
+  EXPECT_EQ(Served(), first_.cert + "\n" + first_.key);
+}
+
 TEST_F(MemberCertificates, AnExpiredOneIsBetterThanNone) {
   Install(Issue(10));
   EXPECT_THAT(Served(), HasSubstr("CERTIFICATE"));

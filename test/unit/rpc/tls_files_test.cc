@@ -148,6 +148,19 @@ TEST_F(TlsFilesTest, AnExpiredOneDoesNotReplaceOneThatIsGood) {
   EXPECT_THAT(files->Problem(), HasSubstr("expired"));
 }
 
+TEST_F(TlsFilesTest, OneThatPeersWouldRefuseDoesNotReplaceOneThatIsGood) {
+  const auto files = Open();
+  const auto before = files->Current();
+  for (const Leaf& leaf : {other_.Issue({}), ca_.Issue({.from = 3600})}) {
+    Write(ca_.pem(), leaf);
+    EXPECT_EQ(files->Current(), before);
+    EXPECT_THAT(files->Problem(), HasSubstr("tls.ca does not accept"));
+  }
+  Write(other_.pem(), other_.Issue({}));
+  EXPECT_NE(files->Current(), before);
+  EXPECT_EQ(files->Problem(), "");
+}
+
 TEST_F(TlsFilesTest, KubernetesSwapsASymlink) {
   // kubelet: tls.crt -> ..data/tls.crt, ..data -> ..2026_x, and ..data is renamed over.
   const std::string first = dir_ + "/1";

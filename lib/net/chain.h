@@ -1,0 +1,18 @@
+// Verifies a certificate chain as its peers will.
+#ifndef MAINSTAY_LIB_NET_CHAIN_H_
+#define MAINSTAY_LIB_NET_CHAIN_H_
+
+#include <cstdint>
+#include <string>
+
+namespace mainstay::net {
+
+// Why `chain` (PEM, the leaf first) is not valid under a root in `ca`, in OpenSSL's words; "" if it is.
+std::string ChainProblem(const std::string& ca, const std::string& chain, int64_t unix_seconds);
+
+// The problem of `next`, but only while `current` has none: a renewal must not lock out who trusts `ca`.
+std::string RenewalProblem(const std::string& ca, const std::string& current, const std::string& next);
+
+}  // namespace mainstay::net
+
+#endif  // MAINSTAY_LIB_NET_CHAIN_H_
