@@ -149,7 +149,7 @@ tls:
   # -- A CronJob renews generated certificates, the agents' too, when a third of their life is left.
   renew: true
   certManager:
-    # -- Let cert-manager issue it, into <cluster>-server-cert.
+    # -- Let cert-manager issue it, into <cluster>-server-HASH.
     enabled: false
     # -- {name, kind, group} of an issuer that signs private names and fills in ca.crt.
     issuerRef: {}

@@ -13,6 +13,9 @@ std::string ChainProblem(const std::string& ca, const std::string& chain, int64_
 // The problem of `next`, but only while `current` has none: a renewal must not lock out who trusts `ca`.
 std::string RenewalProblem(const std::string& ca, const std::string& current, const std::string& next);
 
+// The certificates of `ca` that are valid at that time, as PEM.
+std::string ValidCertificates(const std::string& ca, int64_t unix_seconds);
+
 }  // namespace mainstay::net
 
 #endif  // MAINSTAY_LIB_NET_CHAIN_H_

@@ -169,6 +169,21 @@ std::string RenewalProblem(const std::string& ca, const std::string& current, co
   return ChainProblem(ca, current, now).empty() ? ChainProblem(ca, next, now) : "";
 }
 
+std::string ValidCertificates(const std::string& ca, int64_t unix_seconds) {
+  const Bio in = Memory(ca), out(BIO_new(BIO_s_mem()));
+  if (in == nullptr || out == nullptr) return ca;
+  bool written = true;
+  while (const Cert next{PEM_read_bio_X509(in.get(), nullptr, &NoPassword, nullptr)}) {
+    if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(next.get()), unix_seconds) <= 0 &&
+        ASN1_TIME_cmp_time_t(X509_get0_notAfter(next.get()), unix_seconds) > 0)
+      written = written && PEM_write_bio_X509(out.get(), next.get()) == 1;
+  }
+  ERR_clear_error();
+  char* text = nullptr;
+  const auto size = static_cast<size_t>(BIO_get_mem_data(out.get(), &text));
+  return written ? std::string(text, text + size) : ca;
+}
+
 std::string FirstBundle(const std::vector<std::string>& paths) {
   for (const std::string& path : paths) {
     struct stat file {};

@@ -133,11 +133,14 @@ absl::StatusOr<TlsMaterial> CheckTls(const std::string& ca, const std::string& c
   out.subject = Subject(chain[0].get());
   out.issued = Seconds(X509_get0_notBefore(chain[0].get()));
   out.expires = Expires(chain[0].get());
-  const auto first =
-      std::min_element(authorities.begin(), authorities.end(),
-                       [](const auto& a, const auto& b) { return Expires(a.get()) < Expires(b.get()); });
-  out.ca_issued = Seconds(X509_get0_notBefore(first->get()));
-  out.ca_expires = Expires(first->get());
+  const X509* first = authorities[0].get();
+  for (const auto* list : {&authorities, &chain}) {  // an intermediate CA's expiry ends the chain too
+    for (const Certificate& c : *list) {
+      if (c.get() != leaf && Expires(c.get()) < Expires(first)) first = c.get();
+    }
+  }
+  out.ca_issued = Seconds(X509_get0_notBefore(first));
+  out.ca_expires = Expires(first);
   const std::string signer = net::ChainProblem(ca, cert, now);
   if (out.expires <= now) {
     out.warning = absl::StrCat("the certificate expired at ", FormatUtcSeconds(out.expires * 1000),

@@ -44,6 +44,8 @@ absl::Status CheckForBrokers(const RabbitmqConfig& c, const std::string& ca) {
   };
   if (ca.find("-----END CERTIFICATE-----", ca.rfind("-----BEGIN CERT")) == std::string::npos)
     return refuse(c.tls.ca, " is missing or incomplete");
+  if (const std::string problem = engine::KeyPairProblem(c.tls.cert, c.tls.key, false); !problem.empty())
+    return refuse(problem);
   MAINSTAY_ASSIGN_OR_RETURN(const std::string chain, ReadMountedFile(c.tls.cert, kMaxPem));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string key, ReadMountedFile(c.tls.key, kMaxPem));
   const auto context = net::MakeClientContext(ca, chain, key);
@@ -115,7 +117,10 @@ absl::Status TlsCopy::Copy(bool in_use) {
   MAINSTAY_RETURN_IF_ERROR(engine::CopyKeyPair(config_.tls, pair_copy, &UnfitForClients));
   unfit_ = std::string(fit.message());
   if (!fit.ok()) return RemoveCopy(ca_copy);
-  return *ca == ReadFile(ca_copy, kMaxPem).value_or("") ? absl::OkStatus() : AtomicWriteFile(ca_copy, *ca);
+  // Unlike OpenSSL, Erlang may choose the expired copy of a renewed root, and then refuses every peer.
+  const std::string valid = net::ValidCertificates(*ca, UnixMillis() / 1000);
+  return valid == ReadFile(ca_copy, kMaxPem).value_or("") ? absl::OkStatus()
+                                                          : AtomicWriteFile(ca_copy, valid);
 }
 
 std::string TlsCopy::Obstacle(uint32_t shim_flags) const {

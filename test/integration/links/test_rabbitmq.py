@@ -181,7 +181,7 @@ class Clients(BrokersCase):
         self.secret.write(old)
         self.start()
         self.wait_problem(pod, "member.certificate-expiry")
-        for files, why in (({**new, "tls.crt": new["tls.crt"][:300]}, "certificate cannot be used"), ({**new, "tls.key": old["tls.key"]}, "key cannot be used"),
+        for files, why in (({**new, "tls.crt": new["tls.crt"][:300]}, "tls.crt is no certificate"), ({**new, "tls.key": old["tls.key"]}, "tls.key is not the key"),
                            ({**new, "ca.crt": new["ca.crt"][:300]}, "incomplete"), (self.issue(SERVER, kind="ed25519"), "Ed25519"),
                            (self.issue(SERVER, usage="serverAuth"), "clientAuth"), (self.issue("other.example"), "lacks the DNS name"),
                            (self.issue(SERVER, seconds=-60), "expired")):

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "lib/base/file.h"
+#include "lib/net/chain.h"
 #include "test/unit/rpc/pki.h"
 
 namespace mainstay::rpc {
@@ -159,6 +160,22 @@ TEST_F(TlsFilesTest, OneThatPeersWouldRefuseDoesNotReplaceOneThatIsGood) {
   Write(other_.pem(), other_.Issue({}));
   EXPECT_NE(files->Current(), before);
   EXPECT_EQ(files->Problem(), "");
+}
+
+TEST_F(TlsFilesTest, TheChainsExpiryCountsAsTheCas) {
+  Leaf leaf = ca_.Issue({});
+  const std::string issuer = ca_.Issue({.name = "intermediate", .until = 7200}).cert;
+  leaf.cert += issuer;
+  Write(ca_.pem(), leaf);
+  EXPECT_EQ(Open()->Current()->ca_expires, DatesOf(issuer).expires);
+}
+
+TEST_F(TlsFilesTest, OnlyValidCasAreKept) {
+  const std::string expired = ca_.Issue({.from = -7200, .until = -60}).cert;
+  const std::string future = ca_.Issue({.from = 3600}).cert;
+  EXPECT_EQ(net::ValidCertificates(expired + ca_.pem() + future + other_.pem(), time(nullptr)),
+            ca_.pem() + other_.pem());
+  EXPECT_EQ(net::ValidCertificates(expired, time(nullptr)), "");
 }
 
 TEST_F(TlsFilesTest, KubernetesSwapsASymlink) {
