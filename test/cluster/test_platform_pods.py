@@ -165,7 +165,7 @@ class Platform(unittest.TestCase):
         named = {(short(source), short(target), port) for source, target, port, _ in flows}
         print(*sorted(named), sep="\n")
         storage = self.storage.server_port
-        self.assertLessEqual({("pg/database", "pg/database", 5432), ("rd/database", "rd/database", 6379), ("mq/database", "mq/database", 25672),
+        self.assertLessEqual({("pg/database", "pg/database", 5432), ("rd/database", "rd/database", 6380), ("mq/database", "mq/database", 25672),
                               ("co/coordinator", "mq/database", 7400), ("pg/drill", "outside", storage), ("pg/database", "outside", storage),
                               ("co/test", "co/coordinator", 7400), ("mq/test", "mq/database", 5672)}, named)
         for strict in ("true", "false"):

@@ -97,6 +97,7 @@ class RedisSite(RedisCluster):
         if not tls:
             return
         self.authority = authority or pki.Authority(os.path.join(self.scratch.path, "pki"), "sites")
+        self.overrides["silence"] = ["redis.shared-ca"]  # both sites share it on purpose
         self.secret = pki.Secret(os.path.join(self.scratch.path, "server-tls"), self.own)
         self.secret.write(self.authority.issue(self.authority.folder, name, "localhost"))
         self.server_tls = {"tls-cert-file": self.secret.path("tls.crt"), "tls-key-file": self.secret.path("tls.key"),
