@@ -114,6 +114,7 @@ void Connection::Close() {
   connected_ = busy_ = false;
   answer_ = Rows();
   prepared_.clear();
+  preparing_ = nullptr;
 }
 
 int Connection::backend_pid() const { return conn_ == nullptr ? 0 : PQbackendPID(conn_); }
@@ -159,6 +160,20 @@ absl::Status Connection::Connect(const ConnectOptions& options, MonoTime deadlin
   absl::Status status = AwaitConnected(deadline);
   if (!status.ok()) Close();
   return status;
+}
+
+bool Connection::LoginWaits() const {
+  constexpr Duration kLongestLogin = std::chrono::minutes(5);  // it may be this backend alone that hangs
+  return connecting() && PQstatus(conn_) != CONNECTION_STARTED && BootClock().Now() - since_ < kLongestLogin;
+}
+
+absl::Status Connection::ConnectOrResume(const ConnectOptions& options, MonoTime deadline) {
+  if (LoginWaits()) {
+    absl::Status status = AwaitConnected(deadline);
+    if (status.ok() || connecting()) return status;  // otherwise its failure may be long past
+  }
+  MAINSTAY_RETURN_IF_ERROR(Begin(options));
+  return AwaitConnected(deadline);
 }
 
 absl::Status Connection::Broken(absl::string_view doing) {
@@ -240,6 +255,8 @@ absl::StatusOr<Rows> Connection::Await(MonoTime deadline) {
   }
   busy_ = false;
   absl::StatusOr<Rows> answer = std::exchange(answer_, Rows());
+  if (const char* name = std::exchange(preparing_, nullptr); name != nullptr && answer.ok())
+    prepared_.push_back(name);
   if (PQstatus(conn_) == CONNECTION_BAD) Close();
   return answer;
 }
@@ -317,12 +334,8 @@ absl::Status Connection::SendPrepared(const char* name, const char* sql,
     if (PQsendPrepare(conn_, name, sql, 0, nullptr) == 0) return Broken("sending");
     busy_ = true;
     since_ = BootClock().Now();
-    absl::Status status = Await(deadline).status();
-    if (!status.ok()) {
-      Close();  // half prepared: start over with the next session
-      return status;
-    }
-    prepared_.push_back(name);
+    preparing_ = name;
+    MAINSTAY_RETURN_IF_ERROR(Await(deadline).status());
   }
   std::vector<const char*> values;
   values.reserve(parameters.size());

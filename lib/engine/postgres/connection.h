@@ -70,6 +70,11 @@ class Connection {
   // DeadlineExceeded: not connected yet, may be called again.
   absl::Status AwaitConnected(MonoTime deadline);
   absl::Status Connect(const ConnectOptions& options, MonoTime deadline);
+  // Whether a login that has timed out should go on, not start again. A backend that waits for a locked catalog
+  // does not notice that its client has left, so retries would use up max_connections.
+  bool LoginWaits() const;
+  // For a login that is retried with the same options: goes on with one that waits.
+  absl::Status ConnectOrResume(const ConnectOptions& options, MonoTime deadline);
 
   // One statement; parameters as text. A DeadlineExceeded leaves it under way.
   absl::StatusOr<Rows> Query(const char* sql, const std::vector<std::string>& parameters, MonoTime deadline);
@@ -77,7 +82,8 @@ class Connection {
   absl::StatusOr<Rows> Await(MonoTime deadline);
 
   // Prepares the statement on first use, which saves parsing and planning of frequent ones. Statements are
-  // identified by the address of `name`, so pass a literal.
+  // identified by the address of `name`, so pass a literal. If SendPrepared times out, only the preparation is
+  // under way.
   absl::StatusOr<Rows> QueryPrepared(const char* name, const char* sql,
                                      const std::vector<std::string>& parameters, MonoTime deadline);
   absl::Status SendPrepared(const char* name, const char* sql, const std::vector<std::string>& parameters,
@@ -121,6 +127,7 @@ class Connection {
   int poll_state_ = 0;
   MonoTime since_;
   std::vector<const char*> prepared_;
+  const char* preparing_ = nullptr;
 };
 
 }  // namespace mainstay::engine::postgres

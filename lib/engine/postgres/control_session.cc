@@ -61,7 +61,9 @@ absl::Status ControlSession::ConnectIn(const std::string& directory, MonoTime de
   if (session_.open()) return absl::OkStatus();
   away_from_home_ = false;
   const MonoTime until = std::min(deadline, BootClock().Now() + options_.connect_timeout);
-  const absl::Status status = session_.Connect(Local(options_.superuser, directory, 60'000), until);
+  const ConnectOptions login = Local(options_.superuser, directory, 60'000);
+  const absl::Status status = directory == options_.socket_dir ? session_.ConnectOrResume(login, until)
+                                                               : session_.Connect(login, until);
   if (status.ok()) home_.Close();              // a session in template1 would block CREATE DATABASE
   const std::string state = SqlState(status);  // no such database; one that takes no connections
   return state == "3D000" || state == "55000" ? RestoreHome(directory, status, until) : status;
@@ -73,7 +75,7 @@ absl::StatusOr<Rows> ControlSession::Sql(const char* sql, const std::vector<std:
                                          MonoTime deadline) {
   // Only using a session reveals that the server has ended it; then retry once with a new one.
   for (int attempt = 0;; ++attempt) {
-    const bool fresh = !session_.open();
+    const bool fresh = !session_.open() && !session_.connecting();
     MAINSTAY_RETURN_IF_ERROR(Connect(deadline));
     absl::StatusOr<Rows> rows = session_.Query(sql, parameters, deadline);
     if (rows.ok() || fresh || attempt > 0 || session_.open() || !absl::IsUnavailable(rows.status()))

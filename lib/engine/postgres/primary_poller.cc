@@ -54,6 +54,7 @@ std::optional<absl::StatusOr<Rows>> PrimaryPoller::Poll(const ConnectOptions& pr
     rows = Continue(sql, soon);
   }
   if (absl::IsDeadlineExceeded(rows.status()) && now - session_.busy_since() < timeout) return std::nullopt;
+  if (session_.LoginWaits()) return rows;  // keepalives end it if the server is gone
   if (!rows.ok() || now - logged_in_at_ > kSessionLifetime || !HasSpareConnections(*rows)) session_.Close();
   return rows;
 }

@@ -94,7 +94,7 @@ void PostgresEngine::ProbeStopped(const shim::State& state, DbReport* report) {
     report->offset = wal_.last_offset();
     report->timeline = wal_.last_timeline();
   }
-  if (control_.connection().open() || probe_.open()) DropSessions();
+  if (control_.connection().raw() != nullptr || probe_.raw() != nullptr) DropSessions();
   collations_.Forget();
   ForgetObstacles();
 }
@@ -113,7 +113,7 @@ absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
   if (!*late) {
     if (!probe_.open()) {
       MAINSTAY_RETURN_IF_ERROR(
-          probe_.Connect(control_.Local(options_.agent_role, options_.socket_dir, 30'000), deadline));
+          probe_.ConnectOrResume(control_.Local(options_.agent_role, options_.socket_dir, 30'000), deadline));
     }
     MAINSTAY_RETURN_IF_ERROR(probe_.SendPrepared("mainstay_self", kSelf, {}, deadline));
   }
