@@ -46,6 +46,7 @@ constexpr struct {
 struct TermEvidence {
   const v1::Decision* stepdown = nullptr;  // of the former primary
   const StepdownKind* kind = nullptr;      // set with `stepdown`
+  const v1::Decision* cause = nullptr;     // of a switchover that its own agent asked for
   const v1::Decision* attempt = nullptr;   // began the takeover that succeeded
   const v1::Decision* taken = nullptr;     // wrote the term into the lock
   const v1::Decision* opened = nullptr;
@@ -84,15 +85,22 @@ void FindStepdown(const std::vector<MemberDecision>& decisions, const v1::Histor
                   const v1::HistoryEntry& term, TermEvidence* found) {
   // A primary that was cut off also steps down, but that is not what made its successor act.
   if (found->attempt != nullptr && !absl::StartsWith(found->attempt->facts(), "released by ")) return;
+  constexpr int64_t kRequestTimeoutMs = 30'000;  // of AskForSwitchover
+  const v1::Decision* asked = nullptr;
   for (const MemberDecision& m : decisions) {
     const v1::Decision& d = m.decision;
     if (m.member != former.holder() || d.epoch() < former.epoch() || d.epoch() >= term.epoch()) continue;
     if (found->attempt == nullptr && TimestampMillis(d.time()) > TimestampMillis(term.time())) continue;
     if (OpensTerm(d) || d.row() == "handover.refused") found->stepdown = nullptr;  // it stayed primary
+    if (d.row() == "switchover.automatic") asked = &d;
     for (const StepdownKind& kind : kStepdowns) {
       if (d.row() != kind.row || !absl::StartsWith(d.facts(), kind.facts)) continue;
       found->stepdown = &d;
       found->kind = &kind;
+      const bool automatic = asked != nullptr && d.row() == "handover.start" &&
+                             absl::StartsWith(d.facts(), "to ") &&
+                             TimestampMillis(d.time()) - TimestampMillis(asked->time()) <= kRequestTimeoutMs;
+      found->cause = automatic ? asked : nullptr;
       break;
     }
   }
@@ -111,6 +119,8 @@ std::string WhyLine(const v1::HistoryEntry& term, const std::string& former, con
   for (const auto& other : kOtherTerms) {
     if (term.reason() == other.row) return other.why;
   }
+  if (found.stepdown != nullptr && found.cause != nullptr)
+    return absl::StrCat(former, " handed over because ", found.cause->sentence());
   if (found.stepdown != nullptr) return former + found.kind->why;
   if (found.attempt == nullptr)
     return "unknown: no agent that answers still has those decisions; see the audit log";

@@ -45,6 +45,8 @@ void Driver::BeginAdmin(const rpc::AdminCommand& command) {
   };
   switch (command.verb) {
     case rpc::AdminVerb::kSwitchover:
+      if (command.actor == "mainstay" && !command.reason.empty())
+        journal_.Note("switchover.automatic", command.reason, EpochNow());
       return decide(election::AdminKind::kSwitchover);
     case rpc::AdminVerb::kFailover:
       return decide(election::AdminKind::kFailover);

@@ -69,6 +69,16 @@ TEST_F(LastChange, AShutdownIsNoSwitchover) {
   EXPECT_THAT(Header(), HasSubstr("a was shut down\n"));
 }
 
+TEST_F(LastChange, ASwitchoverByTheAgentNamesItsCause) {
+  Decide(9600, "a", 1, "switchover.automatic");
+  decisions_.back().decision.set_sentence("it cannot save");
+  Decide(9700, "a", 1, "handover.start", "to b");
+  TakeOver();
+  EXPECT_THAT(Header(), HasSubstr("Why   a handed over because it cannot save\n"));
+  *decisions_.front().decision.mutable_time() = TimeUtil::MillisecondsToTimestamp(-60000);
+  EXPECT_THAT(Header(), HasSubstr("Why   a was asked for a switchover\n"));
+}
+
 TEST_F(LastChange, AnAbandonedSwitchoverIsNotTheCause) {
   Decide(5000, "a", 1, "handover.start", "to b");
   Decide(5100, "a", 1, "handover.refused");
