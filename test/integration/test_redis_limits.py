@@ -76,20 +76,28 @@ class Busy(Limits):
 
 
 class OpenFiles(Limits):
-    OPTIONS = {"n": 1, "profile": "default", "parameters": {"save": ""}}
+    OPTIONS = {"n": 2, "profile": "default", "parameters": {"save": ""}}
+
+    def limit(self, m, files):
+        subprocess.run(["prlimit", f"--pid={m.server_pid()}", f"--nofile={files}:"], user=self.c.user, group=os.stat(m.home).st_gid, check=True, timeout=30)
 
     def test_no_connection_is_accepted(self):
         p = self.c.primary()
-
-        def limit(files):
-            subprocess.run(["prlimit", f"--pid={p.server_pid()}", f"--nofile={files}:"], user=self.c.user, group=os.stat(p.home).st_gid, check=True, timeout=30)
+        [replica] = self.others(p)
 
         def reported():
             return any(problem["id"] == "redis.connections-fail" for problem in (p.status() or {}).get("problems", []))
-        self.c.wait_probes([p])
-        limit(3)
+        p.ask("SET", "x", "1")
+        self.c.wait_probes(self.c.members)
+        self.limit(replica, 3)
+        self.limit(p, 3)
         self.c.wait("it is reported", reported, 20 + BOUND, 0.5)
-        limit(1024)
+        self.same(p, 3)
+        self.limit(replica, 1024)
+        self.assertIs(self.c.wait_primary(BOUND, other_than=p), replica)
+        self.assertEqual((replica.ask("GET", "x"), replica.ask("SET", "y", "1")), ("1", "OK"))
+        self.assertRegex(replica.ctl("why").stdout, rf"Why +{p.name} handed over because the primary accepts no new connection")
+        self.limit(p, 1024)
         self.c.wait("it is cleared", lambda: not reported(), BOUND, 0.5)
 
 

@@ -2,6 +2,7 @@
 """A Redis cluster follows servers that are not Mainstay's, while they and its own members fail."""
 import contextlib
 import os
+import time
 import unittest
 
 import pki
@@ -201,11 +202,15 @@ class Following(RedisSourceCase):
         primary.ask("FLUSHDB")
         site.wait_warning("the source has rejected 1 replicated commands")
         self.assert_refused(site, "demote", because="its data may differ")
+        time.sleep(3)  # the replicas ask the source too
         old.admin("CONFIG", "REWRITE")
         old.admin("SAVE")
         old.kill()
         old.start()
         site.wait("the source resumes", lambda: old.info().get("master_link_status") == "up", 60)
+        self.assert_refused(site, "demote", because="its data may differ")
+        site.ask("switchover")
+        site.wait_warning("the source has rejected 1 replicated commands")
         self.assert_refused(site, "demote", because="its data may differ")
         site.wait("the warning ends", lambda: old.admin("CONFIG", "RESETSTAT") and "has rejected" not in site.warnings(), 60, 1)
 

@@ -112,12 +112,11 @@ void Prober::FindSuccessor(const election::DbReport& report, const char* why,
       {{"problem", why}});
 }
 
-bool Prober::CanSave(const election::Member& member, MonoTime deadline) {
+// By a new connection.
+absl::StatusOr<Info> Prober::AskReplica(const election::Member& member, MonoTime deadline) {
   const std::optional<HostPort> address = ParseHostPort(member.db_address);
-  if (!address.has_value()) return false;
-  const absl::StatusOr<Info> theirs =
-      peers_.AskMember({member.name, *address}, std::min(deadline, BootClock().Now() + milliseconds(200)));
-  return theirs.ok() && save_failure_.WouldAccept(*theirs, BootClock().Now());
+  if (!address.has_value()) return absl::InvalidArgumentError("no address");
+  return peers_.AskMember({member.name, *address}, std::min(deadline, BootClock().Now() + milliseconds(200)));
 }
 
 // The replicas' links outlast the port, so a switchover loses nothing.
@@ -161,8 +160,10 @@ Details Prober::ReadRole(const Info& info, const std::vector<Reply>& replies, Mo
   if (symptoms_.out_of_connections()) report->verdict = election::Verdict::kSaturated;
   report->full = CannotSave(info.persistence.value_or(PersistenceFacts{}));
   if (save_failure_.Observe(report->writable && written.ErrorCode() == "MISCONF", BootClock().Now()))
-    FindSuccessor(*report, "the primary cannot save and refuses writes (MISCONF)",
-                  [&](const auto& m) { return CanSave(m, deadline); });
+    FindSuccessor(*report, "the primary cannot save and refuses writes (MISCONF)", [&](const auto& m) {
+      const absl::StatusOr<Info> theirs = AskReplica(m, deadline);
+      return theirs.ok() && save_failure_.WouldAccept(*theirs, BootClock().Now());
+    });
   return details;
 }
 
@@ -221,7 +222,7 @@ void Prober::ProbeRunning(const shim::State& state, MonoTime deadline, DbReport*
   upkeep_.Run(*info, state, deadline);
   answered_ = !(*replies)[2].is_error() && !symptoms_.out_of_connections();
   WatchClientErrors(*info, answered_before && answered_, deadline);
-  WatchNewClients(deadline);
+  WatchNewClients(*report, deadline);
   KeepLinks(*info, &details, deadline);
   const int64_t started = UnixMillis() - info->server.value_or(ServerFacts{}).uptime * 1000;
   board_.SetDetails(std::move(details), started);
@@ -251,7 +252,7 @@ absl::Status Prober::ConnectAsNewClient(MonoTime deadline) {
 }
 
 // The probe's own connection is old, so it still works when the server can accept no other.
-void Prober::WatchNewClients(MonoTime deadline) {
+void Prober::WatchNewClients(const DbReport& report, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
   if (now < next_new_client_) return;
   // Symptoms reports maxclients, by refusals to which this must not add.
@@ -260,6 +261,10 @@ void Prober::WatchNewClients(MonoTime deadline) {
                                    : ConnectAsNewClient(std::min(deadline, now + milliseconds(10)));
   next_new_client_ = now + seconds(outcome.ok() ? 10 : 1);
   board_.Track(problem::kRedisConnectFails, outcome);
+  // A connection that is never accepted is the server's trouble; other errors may be those of the socket's file.
+  if (accept_failure_.Observe(report.writable && absl::IsDeadlineExceeded(outcome), now))
+    FindSuccessor(report, "the primary accepts no new connection",
+                  [&](const auto& m) { return AskReplica(m, deadline).ok(); });
 }
 
 absl::StatusOr<ErrorSample> Prober::SampleErrors(MonoTime deadline) {

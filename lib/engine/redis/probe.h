@@ -69,7 +69,10 @@ class Prober {
     client_errors_ = {};
   }
   void OnNewTerm() { changes_at_mark_ = -1; }
-  void OnHandover() { save_failure_.HandedOver(BootClock().Now()); }
+  void OnHandover() {
+    save_failure_.HandedOver(BootClock().Now());
+    accept_failure_.HandedOver(BootClock().Now());
+  }
 
  private:
   Details ReadRole(const Info& info, const std::vector<Reply>& replies, MonoTime deadline,
@@ -80,13 +83,13 @@ class Prober {
   void KeepMarks(const Info& info, MonoTime deadline);
   void FindSuccessor(const election::DbReport& report, const char* why,
                      const std::function<bool(const election::Member&)>& better);
-  bool CanSave(const election::Member& member, MonoTime deadline);
+  absl::StatusOr<Info> AskReplica(const election::Member& member, MonoTime deadline);
   void WatchPort(const election::DbReport& report);
   absl::StatusOr<ErrorSample> SampleErrors(MonoTime deadline);
   void WatchClientErrors(const Info& info, bool probes_succeed, MonoTime deadline);
   absl::Status ConnectAsNewClient(MonoTime deadline);
   void KeepLinks(const Info& info, Details* details, MonoTime deadline);
-  void WatchNewClients(MonoTime deadline);
+  void WatchNewClients(const election::DbReport& report, MonoTime deadline);
   Details Describe(const Info& info, const Reply& written);
 
   const Options& options_;
@@ -115,6 +118,7 @@ class Prober {
   MonoTime next_new_client_, next_port_search_;
   bool answered_ = false;  // the last probe found that clients can connect and write
   SaveFailure save_failure_;
+  HandoverTimer accept_failure_;
   int64_t changes_at_mark_ = -1;  // rdb_changes_since_last_save after the last mark written here
 };
 

@@ -62,7 +62,7 @@ class SourceLink {
   bool FollowsUs(const SourceAnswer& source, const Info& own) const;
   std::string OtherPasswords(const SourceAnswer& source, bool leaving) const;
   std::string WhyNotClosable(const SourceAnswer& source, const Info& own) const;
-  std::string WhyNoWayBack(const SourceAnswer& source);
+  std::string WhyNoWayBack(const SourceAnswer& source) const;
   void CountRejected(const SourceAnswer& source);
   void KeepWayBack(const SourceAnswer& source, election::DbReport* report);
   absl::Status Close(SourceAnswer* source, MonoTime deadline);

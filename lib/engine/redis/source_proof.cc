@@ -83,14 +83,13 @@ void SourceLink::CountRejected(const SourceAnswer& source) {
 }
 
 // Of a source that is not Mainstay, after the promotion. A replica skips what it rejects, and keeps the offset.
-std::string SourceLink::WhyNoWayBack(const SourceAnswer& source) {
+std::string SourceLink::WhyNoWayBack(const SourceAnswer& source) const {
   const ServerVersion there = LocalServerOf(source.info).version, &here = server_.version();
   if (!CanReplicate(there, here)) {
     return absl::StrCat(
         there.ToString(), " cannot follow ", here.ToString(),
         ", so the source is not let in, and keeps its last data. Stop it, and remove the section source");
   }
-  CountRejected(source);
   if (const int64_t rejected = rejected_.count + rejected_.before_restart; rejected > 0) {
     return absl::StrCat(
         "the source has rejected ", rejected,
@@ -105,6 +104,8 @@ void SourceLink::KeepWayBack(const SourceAnswer& source, election::DbReport* rep
   if (!source.address.empty() && !source.report.mainstay && server_.version().major != 0) {
     const bool can_read = CanReplicate(LocalServerOf(source.info).version, server_.version());
     users_.AllowReturn(can_read);
+    // Also on a replica, which may be the next primary.
+    if (source.report.state == SourceState::kClosed) CountRejected(source);
     if (report->writable && source.report.state == SourceState::kClosed) {
       std::string& problem = report->source.problem;
       problem = WhyNoWayBack(source);
@@ -231,8 +232,10 @@ absl::Status SourceLink::Ask(const election::EngineRequest& op, election::Source
   const bool leads = users_.LeadsStandbys(), answers = !source.address.empty();
   if (answers) findings->obstacle = OtherPasswords(source, !leads);
   if (answers && !leads && !source.report.mainstay && source.report.state == SourceState::kClosed &&
-      findings->obstacle.empty())
+      findings->obstacle.empty()) {
+    CountRejected(source);
     findings->obstacle = WhyNoWayBack(source);
+  }
   if (answers && leads && !source.report.mainstay) {
     if (source.sentinels > 0) {
       findings->obstacle =

@@ -114,7 +114,7 @@ std::string Symptoms::Resyncs(const Info& info, size_t others, MonoTime now) {
       "Check its memory and disk, and raise client-output-buffer-limit for replicas");
 }
 
-bool SaveFailure::Observe(bool refuses, MonoTime now) {
+bool HandoverTimer::Observe(bool refuses, MonoTime now) {
   if (!refuses) since_ = MonoTime();
   if (refuses && since_.is_past()) since_ = now;
   if (!refuses || now - since_ < kPatience || now < next_search_) return false;
@@ -123,17 +123,17 @@ bool SaveFailure::Observe(bool refuses, MonoTime now) {
 }
 
 bool SaveFailure::WouldAccept(const Info& replica, MonoTime now) const {
-  if (since_.is_past() || !replica.persistence.has_value() || !replica.server.has_value()) return false;
+  if (since().is_past() || !replica.persistence.has_value() || !replica.server.has_value()) return false;
   const PersistenceFacts& facts = *replica.persistence;
   // Its own save may be about to fail; the next search shows that.
   if (CannotSave(facts) || facts.loading || facts.bgsave_running) return false;
   const ServerFacts& server = *replica.server;
   // The time of the last save is that of the start until there is one; all are whole seconds.
   const bool has_saved = facts.last_save > server.server_time_usec / 1000'000 - server.uptime + 1;
-  return has_saved || server.uptime + 1 >= (now - since_) / std::chrono::seconds(1);
+  return has_saved || server.uptime + 1 >= (now - since()) / std::chrono::seconds(1);
 }
 
-void SaveFailure::HandedOver(MonoTime now) {
+void HandoverTimer::HandedOver(MonoTime now) {
   if (!since_.is_past()) next_search_ = now + kRest;
   since_ = MonoTime();
 }

@@ -53,23 +53,29 @@ class Symptoms {
 // stop-writes-on-bgsave-error says.
 inline bool CannotSave(const PersistenceFacts& facts) { return !facts.bgsave_ok || !facts.aof_write_ok; }
 
-// When a primary that refuses writes because it cannot save looks for a successor.
-class SaveFailure {
+// When a primary that fails its clients looks for a successor.
+class HandoverTimer {
  public:
-  static constexpr Duration kPatience = std::chrono::seconds(5);  // the server tries again that often
+  static constexpr Duration kPatience = std::chrono::seconds(5);  // the server retries a save that often
   static constexpr Duration kInterval = std::chrono::seconds(15);
   // If the role comes back to a member that fails again, the cause is shared.
   static constexpr Duration kRest = std::chrono::hours(1);
 
   // Takes each probe. True: look for a successor now.
   bool Observe(bool refuses, MonoTime now);
-  // Whether the replica with this INFO would accept writes. One that has restarted has forgotten its failures.
-  bool WouldAccept(const Info& replica, MonoTime now) const;
   void HandedOver(MonoTime now);  // call after every handover
 
+  MonoTime since() const { return since_; }  // the distant past: it does not refuse
+
  private:
-  MonoTime since_;  // the distant past: it does not refuse
-  MonoTime next_search_;
+  MonoTime since_, next_search_;
+};
+
+// That of a primary that refuses writes because it cannot save.
+class SaveFailure : public HandoverTimer {
+ public:
+  // Whether the replica with this INFO would accept writes. One that has restarted has forgotten its failures.
+  bool WouldAccept(const Info& replica, MonoTime now) const;
 };
 
 }  // namespace mainstay::engine::redis
