@@ -231,6 +231,9 @@ MAINSTAY_PROBLEM(kPlainClientsRejected, "postgres.plain-clients-rejected", kData
 MAINSTAY_PROBLEM(kReplayBehind, "postgres.replay-behind", kDatabase, kWarning, kOfRun,
     "A standby has not replayed the WAL that it received 45 s ago",
     "End the query that is named, or lower `max_standby_streaming_delay`.")
+MAINSTAY_PROBLEM(kDecodingWaits, "postgres.decoding-waits", kDatabase, kWarning, kOfRun,
+    "Consumers of logical slots wait for a slot in `synchronized_standby_slots`",
+    "Remove your own value of that parameter, or bring the standby of that slot back.")
 MAINSTAY_PROBLEM(kVacuumHeldBack, "postgres.vacuum-horizon", kDatabase, kRisk, kOfRun,
     "An old transaction or a slot keeps VACUUM from removing rows",
     "End or drop it. For a member's slot, look for the query on that member.")

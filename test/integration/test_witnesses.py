@@ -2,6 +2,7 @@
 """The status follows what clients get, whatever the cause: docs/POSTGRES_INTERNALS.md, Health checks."""
 import contextlib
 import os
+import re
 import time
 
 import psycopg2
@@ -70,6 +71,10 @@ class Logins(WitnessCase):
         for catalog in ("pg_authid", "pg_class"):
             with self.transaction(self.primary, f"LOCK {catalog}", dbname="postgres"):
                 self.reported(self.primary, "login-fails")
+                waiting = [len(m.database_pids()) for m in self.c.members]
+                time.sleep(15)
+                for m, count in zip(self.c.members, waiting):
+                    self.assertLess(len(m.database_pids()), count + 6, f"the agents' logins pile up at {m.name} behind {catalog}")
             self.green()
             self.assertEqual([m.postmaster_pid() for m in self.c.members], before, catalog)
 
@@ -82,6 +87,7 @@ class Logins(WitnessCase):
                 self.c.wait("the standby was tried", lambda: "the standby fails too" in self.primary.agent_text(), BOUND)
                 self.assertEqual(self.primary.superuser("SELECT pg_is_in_recovery()"), "f")
             self.c.wait_primary(other_than=self.primary).sql("CREATE TABLE served ()")
+        self.assertRegex(self.standby.ctl("why").stdout, r"Why +\w handed over because the primary refuses all new clients")
         self.green()
 
 
@@ -126,6 +132,24 @@ class Databases(WitnessCase):
                 self.assertNotIn("postgres.no-client-served", self.problems(self.primary))
         self.green()
         self.assertIs(self.c.primary(), self.primary)
+
+    def test_transaction_ids_that_have_run_out_are_critical_and_move_nothing(self):
+        p = self.primary
+        p.sql("CREATE TABLE history ()")
+        with self.transaction(p, "LOCK history IN SHARE UPDATE EXCLUSIVE MODE"):  # keeps autovacuum from it
+            old = f"'{int(p.superuser('SELECT txid_current()')) + 2**31 + 500_000}'"
+            p.superuser(f"UPDATE pg_class SET relfrozenxid = {old} WHERE relname = 'history'; UPDATE pg_database SET datfrozenxid = {old} WHERE datname = 'app'", "app")
+            p.superuser("VACUUM FREEZE")  # sets the server's limit
+            with self.assertRaisesRegex(psycopg2.Error, "not accepting commands"):
+                p.sql("INSERT INTO history DEFAULT VALUES")
+            self.reported(p, "writes-refused", "wraparound")
+            self.assertFalse(self.passes("--check"))
+            self.c.wait("the metric", lambda: re.search(r"(?m)^mainstay_writable\S* 0$", p.http("/metrics", 10)[1]), BOUND, 0.5)
+            time.sleep(15)  # longer than a handover takes to begin
+        p.superuser("VACUUM", "app")
+        self.green()
+        p.sql("DROP TABLE history")
+        self.assertIs(self.c.primary(), p)
 
     def test_a_scraped_database_can_be_copied_renamed_and_dropped(self):
         def scraped(database):
@@ -223,6 +247,26 @@ class Subscriptions(WitnessCase):
         self.reported(p, "subscription-stopped", "shop")
         p.superuser("TRUNCATE orders; ALTER SUBSCRIPTION shop ENABLE")
         self.c.wait("it ends", lambda: "postgres.subscription-stopped" not in self.problems(p), BOUND, 0.5)
+
+    def test_one_that_waits_for_a_slot_that_no_standby_uses(self):
+        p = self.primary
+        if int(p.superuser("SHOW server_version_num")) < 170000:
+            self.skipTest("synchronized_standby_slots came with PostgreSQL 17")
+
+        def wait_for(slots):
+            p.overrides["postgresql/parameters/synchronized_standby_slots"] = slots
+            p.write_config()
+            p.ctl("reload", p.name)
+        p.superuser("CREATE TABLE events (id int); CREATE PUBLICATION events FOR TABLE events", "app")
+        p.superuser("CREATE TABLE events (id int)")
+        p.superuser("SELECT pg_create_logical_replication_slot('events', 'pgoutput', failover => true), pg_create_physical_replication_slot('unused', true)", "app")
+        p.superuser(f"CREATE SUBSCRIPTION events CONNECTION 'host={p.run_dir} port={p.pg_port} dbname=app user=postgres' PUBLICATION events"
+                    " WITH (create_slot = false, copy_data = false, failover, synchronous_commit = on)")
+        wait_for("unused")
+        self.reported(p, "decoding-waits", "synchronized_standby_slots", lambda: p.superuser("INSERT INTO events VALUES (1)", "app"))
+        wait_for(None)
+        self.c.wait("it ends", lambda: "postgres.decoding-waits" not in self.problems(p), BOUND, 0.5)
+        self.assertEqual(p.superuser("SELECT count(*) FROM events"), p.superuser("SELECT count(*) FROM events", "app"))
 
 
 class Progress(WitnessCase):

@@ -30,7 +30,10 @@ constexpr char kProgress[] =
     " WHEN current_setting('lc_messages') !~ '^($|C$|C[.]|POSIX|en)' THEN 'lc_messages' END,"
     " EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'relation'"
     " OR backend_xid IS NOT NULL AND xact_start < now() - interval '10 s'), h.xid, age(h.xid), h.holder,"
-    " current_setting('autovacuum_freeze_max_age') FROM (SELECT) one LEFT JOIN (SELECT * FROM ("
+    " current_setting('autovacuum_freeze_max_age'),"
+    " (SELECT min(COALESCE(r.sent_lsn, s.confirmed_flush_lsn) - '0/0') FROM pg_stat_activity a"
+    " JOIN pg_replication_slots s ON s.active_pid = a.pid LEFT JOIN pg_stat_replication r USING (pid)"
+    " WHERE wait_event = 'WaitForStandbyConfirmation') FROM (SELECT) one LEFT JOIN (SELECT * FROM ("
     "SELECT unnest(ARRAY[backend_xmin, backend_xid]), concat('process ', pid, ' (', backend_type, ')')"
     " FROM pg_stat_activity WHERE pid NOT IN (SELECT pid FROM pg_stat_progress_vacuum)"
     " UNION ALL SELECT transaction, 'a transaction in pg_prepared_xacts' FROM pg_prepared_xacts"
@@ -43,7 +46,8 @@ enum ProgressColumn : uint8_t {
   kHorizon,
   kHorizonAge,
   kHorizonHolder,
-  kFreezeMaxAge
+  kFreezeMaxAge,
+  kHeldDecoding  // the position of a logical consumer that waits for synchronized_standby_slots
 };
 
 // Who is in the way: by a lock, or else by the oldest snapshot. pg_blocking_pids ignores the startup process.
@@ -120,10 +124,19 @@ std::string ProgressCheck::HorizonProblem(const Rows& rows, MonoTime now) {
                       rows.text(0, kHorizonHolder), " holds its horizon back");
 }
 
+std::string ProgressCheck::DecodingProblem(const Rows& rows, MonoTime now) {
+  const auto position = static_cast<uint64_t>(rows.number(0, kHeldDecoding));
+  if (position != decoding_.position) decoding_ = {position, now};
+  if (position == 0 || now - decoding_.since < kLongestBlock) return "";
+  return "Consumers of logical slots get no changes, because a slot in synchronized_standby_slots is missing "
+         "or does not advance";
+}
+
 absl::Status ProgressCheck::Check(const election::DbReport& report, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kProgress, {options_.log_prefix}, deadline));
   log_hidden_by_ = rows.text(0, kLogHiddenBy);
   board_.Set(problem::kVacuumHeldBack, HorizonProblem(rows, report.at));
+  board_.Set(problem::kDecodingWaits, DecodingProblem(rows, report.at));
   MAINSTAY_ASSIGN_OR_RETURN(const std::string locked, LockProblem(rows.truth(0, kMayWait), report, deadline));
   board_.Set(problem::kTableLocked, locked);
   MAINSTAY_ASSIGN_OR_RETURN(const std::string replay, ReplayProblem(report, deadline));
@@ -142,7 +155,7 @@ void ProgressCheck::Step(const election::DbReport& report, MonoTime deadline) {
 
 void ProgressCheck::Forget() {
   next_ = BootClock().Now() + kProgressRecheck;
-  received_ = horizon_ = {};
+  received_ = horizon_ = decoding_ = {};
   waits_.reset();
   if (options_.server_errors != nullptr) options_.server_errors->Forget();
 }

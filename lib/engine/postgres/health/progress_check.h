@@ -1,5 +1,5 @@
-// Reports what must move and does not: WAL replay, the horizon of VACUUM, and clients in a queue for a table. It
-// also publishes the errors that recur in the server's log. While all is well, a round is one query.
+// Reports what must move and does not: WAL replay, logical decoding, the horizon of VACUUM, and clients in a queue
+// for a table. It also publishes the errors that recur in the server's log. While all is well, a round is one query.
 //
 // Thread rules: the engine's worker thread.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_HEALTH_PROGRESS_CHECK_H_
@@ -38,6 +38,7 @@ class ProgressCheck {
   absl::StatusOr<std::string> ReplayProblem(const election::DbReport& report, MonoTime deadline);
   absl::StatusOr<std::string> LockProblem(bool may_wait, const election::DbReport& report, MonoTime deadline);
   std::string HorizonProblem(const Rows& rows, MonoTime now);
+  std::string DecodingProblem(const Rows& rows, MonoTime now);
 
   const Options& options_;
   StatusBoard& board_;
@@ -45,7 +46,7 @@ class ProgressCheck {
 
   MonoTime next_;
   Mark received_;  // WAL that has not been replayed since
-  Mark horizon_;
+  Mark horizon_, decoding_;
   std::optional<Waits> waits_;
   std::optional<std::string> log_hidden_by_;  // see ServerErrors::Publish; empty until it was read
 };
