@@ -14,6 +14,9 @@ MAINSTAY_PROBLEM(kBrokerStartsFail, "rabbitmq.starts-fail", kMember, kWarning, k
 MAINSTAY_PROBLEM(kBrokerErrors, "rabbitmq.client-errors", kDatabase, kWarning, kLasting,
     "The broker keeps failing clients because of its limits, its resources or I/O",
     "Find the errors in the broker's log, and check the volume and the limits.")
+MAINSTAY_PROBLEM(kQueuesStuck, "rabbitmq.queues-stuck", kDatabase, kWarning, kLasting,
+    "A queue does not answer, or does not deliver its messages to a waiting consumer",
+    "Find it in the agent's log. Restart the broker if it hangs; otherwise close its consumers' connections.")
 MAINSTAY_PROBLEM(kBrokerHandshakesFail, "rabbitmq.tls-handshakes", kDatabase, kWarning, kLasting,
     "TLS handshakes of clients keep failing",
     "Compare the certificate and the TLS versions with what the clients accept.")

@@ -4,6 +4,7 @@ import contextlib
 import os
 import socket
 import ssl
+import struct
 import time
 import unittest
 
@@ -60,6 +61,61 @@ class Witnesses(unittest.TestCase):
         self.until(gone=["rabbitmq.tls ", "member.certificate-expiry"])
         print(f"renewed after {time.monotonic() - began:.0f} s", flush=True)
         self.assertEqual(pki.served(self.tls_port), files["tls.crt"])
+
+    def test_queues_that_hang_or_stall_and_consumers_that_are_only_slow(self):
+        connection = pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, self.b.node.port, heartbeat=0))
+        self.addCleanup(connection.close)
+        publisher, got = connection.channel(), []
+        for queue, kind in (("hung-classic", "classic"), ("hung-quorum", "quorum"), ("stalled", "quorum"), ("slow", "quorum")):
+            publisher.queue_declare(queue, durable=True, arguments={"x-queue-type": kind})
+            self.addCleanup(publisher.queue_delete, queue)
+
+        def consume(queue):
+            channel = connection.channel()
+            channel.basic_qos(prefetch_count=1)
+            channel.basic_consume(queue, lambda *_: got.append(queue))
+            return channel
+        consume("slow")
+        stalled = consume("stalled")
+        find = ('Q = fun(N) -> element(2, rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, N))) end,'
+                'Pids = [amqqueue:get_pid(Q(N)) || N <- [<<"hung-classic">>, <<"hung-quorum">>]],')
+        resume = find + "[sys:resume(P) || P <- Pids]."
+        self.addCleanup(self.b.node.eval, resume)
+        # The channel loses a delivery, as in a leader change.
+        self.b.node.eval(find + '[sys:suspend(P) || P <- Pids], Channel = element(1, hd(rabbit_amqqueue:consumers(Q(<<"stalled">>)))),'
+                         'Lose = fun(_, {in, _}, _) -> receive {_, {queue_event, _, _}} -> done after 20000 -> done end; (S, _, _) -> S end,'
+                         'sys:install(Channel, {Lose, none}), Channel ! emit_stats.')
+        for queue in ("stalled", "stalled", "slow", "slow", "hung-classic", "hung-quorum"):  # the last one blocks the channel
+            publisher.basic_publish("", queue, b"order")
+        self.until(["rabbitmq.queues-stuck", "do not answer (2)", "a consumer that waits (1)"], clients=connection.process_data_events)
+        self.assertEqual((got, bool(self.b.check()[0])), (["slow"], True))
+        self.assertNotIn("hung-", self.problems())
+        with open(os.path.join(self.b.home, "agent.log"), encoding="utf-8") as log:
+            self.assertIn("stalled=\"'stalled' in vhost '/'", log.read())
+        self.b.node.eval(resume)
+        stalled.close()
+        consume("stalled")
+        self.until(gone=["rabbitmq.queues-stuck"], clients=connection.process_data_events)
+        self.assertEqual(got, ["slow", "stalled"])
+
+    def open_amqp_1_0(self, user):
+        def frame(kind, performative, *fields):
+            body = b"\0\x53" + bytes([performative, 0xc0, len(b"".join(fields)) + 1, len(fields)]) + b"".join(fields)
+            return struct.pack(">IBBH", len(body) + 8, 2, kind, 0) + body
+        login = f"\0{user}\0{user}".encode()
+        with contextlib.suppress(OSError), socket.create_connection((LOOPBACK, self.b.node.port), 20) as client:
+            for step in (b"AMQP\3\1\0\0", frame(1, 0x41, b"\xa3\5PLAIN", bytes([0xa0, len(login)]) + login), b"AMQP\0\1\0\0", frame(0, 0x10, b"\xa1\4shop")):
+                client.sendall(step)
+                time.sleep(0.2)
+                client.recv(4096)
+
+    def test_refusals_of_amqp_1_0_count(self):
+        if int(self.b.status()["database"]["version"].split(".")[0]) < 4:
+            self.skipTest("AMQP 1.0 is a core protocol from RabbitMQ 4.0 on")
+        self.b.node.eval('M = rabbit_auth_backend_internal, All = <<".*">>, U = <<"limited">>,'
+                         'M:add_user(U, U, U), M:set_permissions(U, <<"/">>, All, All, All, U), M:set_user_limits(U, #{<<"max-connections">> => 0}, U).')
+        self.until(["AMQP 1.0 clients"], clients=lambda: self.open_amqp_1_0("limited"))
+        self.until(gone=["rabbitmq.client-errors"])
 
     def test_refusals_and_storage_count_and_mistakes_do_not(self):
         self.declare("guest")

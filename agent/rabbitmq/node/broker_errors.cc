@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "lib/problem/rabbitmq.h"
 
 namespace mainstay::agent {
@@ -49,12 +50,27 @@ constexpr std::pair<absl::string_view, const char*> kTlsAlerts[] = {
     {"SERVER ALERT: Fatal - Insufficient Security", "no shared cipher"},
     {"SERVER ALERT: Fatal - Protocol Version", "unsupported protocol"}};
 
+// Printed Erlang terms span lines. Of the messages that begin so, a client can only choose the end of those that
+// quote a reason, and can add line breaks only by the connection's name, which "):" follows.
+bool RefusesAmqp10(absl::string_view message) {
+  const size_t reason = message.find("):\n");
+  if (!absl::StartsWith(message, "closing AMQP connection <") || reason == absl::string_view::npos ||
+      reason != message.rfind("):\n"))
+    return false;
+  const std::string term = absl::StrReplaceAll(message.substr(reason + 2), {{"\n", ""}, {" ", ""}});
+  return absl::StartsWith(
+             term,
+             "{handshake_error,waiting_open,{'v1_0.error',{symbol,<<\"amqp:resource-limit-exceeded\">>}") &&
+         absl::EndsWith(term, "isreached\">>},undefined}}");
+}
+
 // The broker writes one line break, before the reason. If there is another, a client may have written either.
 const char* RefusalIn(absl::string_view message) {
   if (absl::StartsWith(message, "Ranch acceptor reducing accept rate"))
     return "it is out of file descriptors";
   if (absl::StartsWith(message, "MQTT connection failed: connection limit "))
     return "the max-connections of an MQTT client's user or virtual host is reached";
+  if (RefusesAmqp10(message)) return "a limit of connections is reached for AMQP 1.0 clients";
   if (!absl::StartsWith(message, "Error on AMQP connection <") &&
       !absl::StartsWith(message, "Channel error on connection <"))
     return nullptr;

@@ -32,6 +32,7 @@ struct NodeView {
   rabbitmq::NodeHealth health;
   ServedTls tls;
   SeenLinks links;
+  std::vector<std::string> stuck_queues;  // QueueCheck's problems
   bool shim_connected = false;
   bool running = false;                   // its process, as the shim says
   bool blank = false;                     // there is no data

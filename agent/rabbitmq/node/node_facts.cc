@@ -46,6 +46,7 @@ void NodeFacts::Forget() {
   cookie_problem_.clear();
   incomplete_.Add("", MonoTime());
   storage_.Add("", MonoTime());
+  stuck_queues_.clear();
   tls_ = {};
   facts_.boot.reset();
   facts_.running.reset();
@@ -131,9 +132,11 @@ void NodeFacts::Inspected(const ProbeResult& probed) {
   if (probed.boot != BootState::kReady || facts_.draining.value_or(false)) {
     facts_.inspection.reset();
     storage_.Add("", probed.ended);
+    stuck_queues_.clear();
     return;
   }
   if (probed.storage) storage_.Add(probed.storage->problem, probed.ended);
+  if (probed.stuck_queues) stuck_queues_ = *probed.stuck_queues;
   if (!probed.inspection) return;
   const bool first = !facts_.inspection.has_value();
   facts_.inspection = probed.inspection;

@@ -45,6 +45,7 @@ class NodeFacts {
   uint64_t starts() const { return starts_; }
   const std::string& cookie_problem() const { return cookie_problem_; }
   const ServedTls& tls() const { return tls_; }
+  const std::vector<std::string>& stuck_queues() const { return stuck_queues_; }
 
  private:
   void Forget();
@@ -63,6 +64,7 @@ class NodeFacts {
   std::vector<std::string> seen_down_;  // virtual hosts, at the last inspection
   std::string cookie_problem_;
   ServedTls tls_;
+  std::vector<std::string> stuck_queues_;
   problem::FailureStreak storage_{std::chrono::seconds(8), 3};
   problem::FailureStreak incomplete_;
 };

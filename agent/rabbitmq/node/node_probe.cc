@@ -38,6 +38,7 @@ NodeProbe::NodeProbe(const erlang::ClientOptions& options, const RabbitmqConfig&
       cookie_(&client_, node_, options.cookie_file, options.home_cookie_file),
       volume_(&client_, config.data_dir),
       storage_(&client_, config.data_dir),
+      queues_(&client_),
       tls_(&client_),
       links_(&client_, config) {}
 
@@ -47,6 +48,7 @@ absl::Status NodeProbe::Reach() {
   inspector_.Reset();
   cookie_.Reset();
   storage_.Reset();
+  queues_.Reset();
   tls_.Reset();
   links_.Reset();
   const MonoTime now = BootClock().Now();
@@ -135,6 +137,11 @@ void NodeProbe::Inspect(ProbeResult* out) {
       absl::StatusOr<StorageResult> storage = storage_.Run();
       inspected_.Update(storage.status());
       if (storage.ok()) out->storage = *std::move(storage);
+    }
+    if (!absl::IsDeadlineExceeded(inspected_)) {
+      absl::StatusOr<std::vector<std::string>> stuck = queues_.Run();
+      inspected_.Update(stuck.status());
+      if (stuck.ok()) out->stuck_queues = *std::move(stuck);
     }
     const Duration pause = (BootClock().Now() - began) * kInspectionShare;
     inspect_at_ = began + std::min(pause, kLongestInspectionPause);

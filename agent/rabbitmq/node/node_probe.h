@@ -15,6 +15,7 @@
 #include "agent/rabbitmq/node/broker_links.h"
 #include "agent/rabbitmq/node/cookie_keeper.h"
 #include "agent/rabbitmq/node/full_volume.h"
+#include "agent/rabbitmq/node/queue_check.h"
 #include "agent/rabbitmq/node/storage_check.h"
 #include "agent/rabbitmq/node/tls_listeners.h"
 #include "lib/rabbitmq/control/control.h"
@@ -42,6 +43,7 @@ struct ProbeResult {
   std::optional<std::string> cluster_id;
   std::optional<rabbitmq::Inspection> inspection;
   std::optional<StorageResult> storage;
+  std::optional<std::vector<std::string>> stuck_queues;  // QueueCheck's problems
   ServedTls tls;
   SeenLinks links;  // also if `status` is not ok
   std::optional<bool> audit_vhost_deleted;
@@ -72,6 +74,7 @@ class NodeProbe {
   CookieKeeper cookie_;
   FullVolumeWatch volume_;
   StorageCheck storage_;
+  QueueCheck queues_;
   TlsListeners tls_;
   BrokerLinks links_;
   Backoff backoff_ = erlang::kReconnectBackoff;

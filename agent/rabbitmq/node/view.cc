@@ -95,6 +95,7 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
   view.silence = config.silence;
   problem::AddAll(&view.problems, KindOfNotes(node), ShowWarnings(node));
   problem::AddAll(&view.problems, problem::kBrokerTls, node.tls.problems);
+  problem::AddAll(&view.problems, problem::kQueuesStuck, node.stuck_queues);
   problem::Append(&view.problems, node.links.problems);
   problem::Append(&view.problems, Unproven(config, node));
   // A member that is alone has nobody to get its data from.

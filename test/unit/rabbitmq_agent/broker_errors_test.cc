@@ -40,6 +40,20 @@ TEST(BrokerErrors, ARefusalCountsWhileItRecurs) {
   EXPECT_EQ(Reported(AtOpening(kUserLimit), 3, 30), "");
 }
 
+TEST(BrokerErrors, AnAmqp10RefusalCannotBeForgedByAName) {
+  const auto closing = [](const std::string& name, const std::string& reason) {
+    return "closing AMQP connection <0.7.0> (10.0.0.1:4 -> 10.0.0.2:5672" + name + ", duration: '3s')" +
+           reason;
+  };
+  const std::string refusal =
+      ":\n{handshake_error,waiting_open,\n    {'v1_0.error',\n        "
+      "{symbol,<<\"amqp:resource-limit-exceeded\">>},\n"
+      "        {utf8,<<\"connection refused: node connection limit (1) is reached\">>},\n        undefined}}";
+  EXPECT_TRUE(absl::StrContains(Reported(closing("", refusal)), "AMQP 1.0"));
+  EXPECT_EQ(Reported(closing(" - )" + refusal, "")), "");
+  EXPECT_EQ(Reported(closing(" - )" + refusal, ":\nmissed heartbeats from client")), "");
+}
+
 TEST(BrokerErrors, NamesTheCause) {
   const char* const cases[][2] = {
       {"Ranch acceptor reducing accept rate: out of file descriptors\n", "file descriptors"},
