@@ -90,7 +90,7 @@ class Witnesses(unittest.TestCase):
         self.until(["rabbitmq.queues-stuck", "do not answer (2)", "a consumer that waits (1)"], clients=connection.process_data_events)
         self.assertEqual((got, bool(self.b.check()[0])), (["slow"], True))
         self.assertNotIn("hung-", self.problems())
-        with open(os.path.join(self.b.home, "agent.log"), encoding="utf-8") as log:
+        with open(self.b.agent_log, encoding="utf-8") as log:
             self.assertIn("stalled=\"'stalled' in vhost '/'", log.read())
         self.b.node.eval(resume)
         stalled.close()
