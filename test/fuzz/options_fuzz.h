@@ -54,6 +54,10 @@ inline ssize_t FuzzWrite(int, const void*, size_t n) { return static_cast<ssize_
 #define FindIdentity FuzzFindIdentity
 #define MakeEnvironment FuzzMakeEnvironment
 #define ToolEnvironment FuzzToolEnvironment
+#define ExcuseReusedPid FuzzExcuseReusedPid
+#define SetsProtoDist FuzzSetsProtoDist
+#define HasAdvancedConfig FuzzHasAdvancedConfig
+#define AddProtoDist FuzzAddProtoDist
 #define Die FuzzDie
 #define Complain FuzzComplain
 #define ReadSmallFile FuzzReadSmallFile
@@ -67,6 +71,10 @@ inline ssize_t FuzzWrite(int, const void*, size_t n) { return static_cast<ssize_
 #undef FindIdentity
 #undef MakeEnvironment
 #undef ToolEnvironment
+#undef ExcuseReusedPid
+#undef SetsProtoDist
+#undef HasAdvancedConfig
+#undef AddProtoDist
 #undef Die
 #undef Complain
 #undef ReadSmallFile
