@@ -115,6 +115,7 @@ absl::StatusOr<Rows> PostgresEngine::ProbeQuery(MonoTime deadline, bool* late) {
       MAINSTAY_RETURN_IF_ERROR(
           probe_.ConnectOrResume(control_.Local(options_.agent_role, options_.socket_dir, 30'000), deadline));
     }
+    health_query_pending_ = false;  // a preparation that times out must be drained
     MAINSTAY_RETURN_IF_ERROR(probe_.SendPrepared("mainstay_self", kSelf, {}, deadline));
   }
   auto rows = probe_.Await(deadline);
