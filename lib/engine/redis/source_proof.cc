@@ -105,7 +105,8 @@ void SourceLink::KeepWayBack(const SourceAnswer& source, election::DbReport* rep
     const bool can_read = CanReplicate(LocalServerOf(source.info).version, server_.version());
     users_.AllowReturn(can_read);
     // Also on a replica, which may be the next primary.
-    if (source.report.state == SourceState::kClosed) CountRejected(source);
+    if (source.report.state == SourceState::kClosed && (report->writable || WasClosed(source)))
+      CountRejected(source);
     if (report->writable && source.report.state == SourceState::kClosed) {
       std::string& problem = report->source.problem;
       problem = WhyNoWayBack(source);
