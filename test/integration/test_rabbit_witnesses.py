@@ -66,7 +66,7 @@ class Witnesses(unittest.TestCase):
         connection = pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, self.b.node.port, heartbeat=0))
         self.addCleanup(connection.close)
         publisher, got = connection.channel(), []
-        for queue, kind in (("hung-classic", "classic"), ("hung-quorum", "quorum"), ("stalled", "quorum"), ("slow", "quorum")):
+        for queue, kind in (("hung-classic", "classic"), ("hung-quorum", "quorum"), ("stalled", "quorum"), ("slow", "quorum"), ("uncommitted", "quorum")):
             publisher.queue_declare(queue, durable=True, arguments={"x-queue-type": kind})
             self.addCleanup(publisher.queue_delete, queue)
 
@@ -76,6 +76,10 @@ class Witnesses(unittest.TestCase):
             channel.basic_consume(queue, lambda *_: got.append(queue))
             return channel
         consume("slow")
+        transaction = connection.channel()
+        transaction.basic_qos(prefetch_count=1)
+        transaction.tx_select()
+        transaction.basic_consume("uncommitted", lambda channel, method, *_: channel.basic_reject(method.delivery_tag))
         stalled = consume("stalled")
         find = ('Q = fun(N) -> element(2, rabbit_amqqueue:lookup(rabbit_misc:r(<<"/">>, queue, N))) end,'
                 'Pids = [amqqueue:get_pid(Q(N)) || N <- [<<"hung-classic">>, <<"hung-quorum">>]],')
@@ -85,7 +89,7 @@ class Witnesses(unittest.TestCase):
         self.b.node.eval(find + '[sys:suspend(P) || P <- Pids], Channel = element(1, hd(rabbit_amqqueue:consumers(Q(<<"stalled">>)))),'
                          'Lose = fun(_, {in, _}, _) -> receive {_, {queue_event, _, _}} -> done after 20000 -> done end; (S, _, _) -> S end,'
                          'sys:install(Channel, {Lose, none}), Channel ! emit_stats.')
-        for queue in ("stalled", "stalled", "slow", "slow", "hung-classic", "hung-quorum"):  # the last one blocks the channel
+        for queue in ("uncommitted", "slow", "stalled") * 2 + ("hung-classic", "hung-quorum"):  # the last one blocks the channel
             publisher.basic_publish("", queue, b"order")
         self.until(["rabbitmq.queues-stuck", "do not answer (2)", "a consumer that waits (1)"], clients=connection.process_data_events)
         self.assertEqual((got, bool(self.b.check()[0])), (["slow"], True))
