@@ -26,6 +26,7 @@ mainstay_cluster_test(new_primary 600 servers)
 # What `status --check=all` finds in a PostgreSQL cluster, and a restore in place.
 mainstay_cluster_test(green 600 servers)
 mainstay_cluster_test(witnesses 900 long)
+mainstay_cluster_test(server_errors 900 long)
 # Redis: a restore to a time, across a failover, and in place.
 mainstay_cluster_test(redis_backup 280 servers)
 # A cluster follows an outside source: in from a plain PostgreSQL and back, and two sites that swap.
