@@ -11,7 +11,10 @@
 namespace mainstay::agent {
 namespace {
 
-constexpr int64_t kQueueTimeoutMs = 10'000;
+// The broker parses the check each time: kept here, its syntax tree would break the agent's memory budget.
+constexpr char kParseAndRun[] =
+    "{ok, Tokens, _} = erl_scan:string(binary_to_list(Source)), {ok, Forms} = erl_parse:parse_exprs(Tokens),"
+    "element(2, erl_eval:exprs(Forms, [])).";
 
 // A round runs in a named process of the broker, so it delays no poll and at most one runs at a time. It samples
 // 200 queues, those of the last result first, and 20 consumers of each.
@@ -22,6 +25,7 @@ constexpr int64_t kQueueTimeoutMs = 10'000;
 //   whose transaction has rejected a message, and a single active one that must finish before it is replaced.
 // - A queue that vanishes or changes its leader meanwhile exits, which is no finding.
 constexpr char kCheckQueues[] = R"erlang(
+Timeout = 10000,
 Last = persistent_term:get(mainstay_queue_test, []),
 Name = fun(Q) -> {resource, V, queue, N} = amqqueue:get_name(Q), {V, N} end,
 HasMail = fun(Pid) ->
@@ -67,11 +71,11 @@ Last.)erlang";
 
 }  // namespace
 
-QueueCheck::QueueCheck(erlang::Caller* node) : query_(node, kCheckQueues) {}
+QueueCheck::QueueCheck(erlang::Caller* node) : query_(node, kParseAndRun) {}
 
 absl::StatusOr<std::vector<std::string>> QueueCheck::Run() {
   MAINSTAY_ASSIGN_OR_RETURN(const erlang::Term found,
-                            query_.Run("Timeout", erlang::Term::Integer(kQueueTimeoutMs)));
+                            query_.Run("Source", erlang::Term::Binary(kCheckQueues)));
   if (!found.IsList()) return rabbitmq::UnexpectedTerm("list of stuck queues", found);
   std::vector<std::string> hung, stalled, out;
   for (const erlang::Term& item : found.items()) {
