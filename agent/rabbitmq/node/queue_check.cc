@@ -1,5 +1,6 @@
 #include "agent/rabbitmq/node/queue_check.h"
 
+#include <cstdint>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,10 +12,7 @@
 namespace mainstay::agent {
 namespace {
 
-// The broker parses the check each time: kept here, its syntax tree would break the agent's memory budget.
-constexpr char kParseAndRun[] =
-    "{ok, Tokens, _} = erl_scan:string(binary_to_list(Source)), {ok, Forms} = erl_parse:parse_exprs(Tokens),"
-    "element(2, erl_eval:exprs(Forms, [])).";
+constexpr int64_t kTimeoutMs = 10'000;
 
 // A round runs in a named process of the broker, so it delays no poll and at most one runs at a time. It samples
 // 200 queues, those of the last result first, and 20 consumers of each.
@@ -25,7 +23,6 @@ constexpr char kParseAndRun[] =
 //   whose transaction has rejected a message, and a single active one that must finish before it is replaced.
 // - A queue that vanishes or changes its leader meanwhile exits, which is no finding.
 constexpr char kCheckQueues[] = R"erlang(
-Timeout = 10000,
 Last = persistent_term:get(mainstay_queue_test, []),
 Name = fun(Q) -> {resource, V, queue, N} = amqqueue:get_name(Q), {V, N} end,
 HasMail = fun(Pid) ->
@@ -71,11 +68,11 @@ Last.)erlang";
 
 }  // namespace
 
-QueueCheck::QueueCheck(erlang::Caller* node) : query_(node, kParseAndRun) {}
+QueueCheck::QueueCheck(erlang::Caller* node) : query_(node, kCheckQueues) {}
 
 absl::StatusOr<std::vector<std::string>> QueueCheck::Run() {
   MAINSTAY_ASSIGN_OR_RETURN(const erlang::Term found,
-                            query_.Run("Source", erlang::Term::Binary(kCheckQueues)));
+                            query_.Run("Timeout", erlang::Term::Integer(kTimeoutMs)));
   if (!found.IsList()) return rabbitmq::UnexpectedTerm("list of stuck queues", found);
   std::vector<std::string> hung, stalled, out;
   for (const erlang::Term& item : found.items()) {

@@ -11,6 +11,21 @@ namespace {
 
 using erlang::Term;
 
+// Syntax trees are large. Kept in the node, they take none of the agent's memory and are not sent at each poll.
+// The text is the key, so agents of two versions do not mix theirs up.
+constexpr char kRunCached[] =
+    "{Text, Bindings} = Query, Key = {mainstay_query, Text},"
+    "Forms = case persistent_term:get(Key, none) of"
+    "  none ->"
+    "    {ok, Tokens, _} = erl_scan:string(binary_to_list(Text)), {ok, New} = erl_parse:parse_exprs(Tokens),"
+    "    persistent_term:put(Key, New), New;"
+    "  Cached -> Cached end,"
+    "element(2, erl_eval:exprs(Forms, Bindings)).";
+
+Term Binding(absl::string_view variable, Term value) {
+  return Term::List({Term::Tuple({Term::Atom(variable), std::move(value)})});
+}
+
 // {ok, Value, ...} or {value, Value, ...}
 absl::StatusOr<Term> Second(const absl::StatusOr<Term>& answer, const char* tag) {
   MAINSTAY_RETURN_IF_ERROR(answer.status());
@@ -31,15 +46,17 @@ absl::StatusOr<Term> Evaluate(erlang::Caller* node, const Term& forms, absl::str
                               Duration timeout) {
   std::vector<Term> arguments;
   arguments.push_back(forms);
-  arguments.push_back(Term::List({Term::Tuple({Term::Atom(variable), std::move(value)})}));
+  arguments.push_back(Binding(variable, std::move(value)));
   return Second(node->Call("erl_eval", "exprs", std::move(arguments), timeout), "value");
 }
 
 absl::StatusOr<Term> Query::Run(absl::string_view variable, Term value) {
   if (!forms_) {
-    MAINSTAY_ASSIGN_OR_RETURN(forms_, ParseExpression(node_, text_, erlang::kCallDeadline));
+    MAINSTAY_ASSIGN_OR_RETURN(forms_, ParseExpression(node_, kRunCached, erlang::kCallDeadline));
   }
-  return Evaluate(node_, *forms_, variable, std::move(value), erlang::kCallDeadline);
+  return Evaluate(node_, *forms_, "Query",
+                  Term::Tuple({Term::Binary(text_), Binding(variable, std::move(value))}),
+                  erlang::kCallDeadline);
 }
 
 }  // namespace mainstay::rabbitmq

@@ -21,7 +21,7 @@ absl::StatusOr<erlang::Term> ParseExpression(erlang::Caller* node, absl::string_
 absl::StatusOr<erlang::Term> Evaluate(erlang::Caller* node, const erlang::Term& forms,
                                       absl::string_view variable, erlang::Term value, Duration timeout);
 
-// A text that is evaluated repeatedly, and parsed once.
+// A text that is evaluated repeatedly. The node parses it once, and keeps the result until it stops.
 class Query {
  public:
   // Both must outlive this object.
