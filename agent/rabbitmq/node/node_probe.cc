@@ -45,6 +45,7 @@ NodeProbe::NodeProbe(const erlang::ClientOptions& options, const RabbitmqConfig&
 absl::Status NodeProbe::Reach() {
   if (client_.connected() && client_.KeepAlive().ok()) return absl::OkStatus();
   introduced_ = conf_read_ = false;
+  control_.SetVersion(std::nullopt);
   inspector_.Reset();
   cookie_.Reset();
   storage_.Reset();
@@ -114,7 +115,9 @@ void NodeProbe::Ask(ProbeResult* out, bool all) {
   }
   // Repeat these on full polls: NodeFacts discards a poll that began before the shim's first report.
   if (!all) return;
-  if (const auto version = IfKnown(control_.GetVersion(), out)) out->version = version->ToString();
+  const auto version = IfKnown(control_.GetVersion(), out);
+  control_.SetVersion(version);
+  if (version) out->version = version->ToString();
   if (out->boot == BootState::kReady) out->cluster_id = IfKnown(control_.ClusterId(), out);
   introduced_ = introduced_ || (out->version.has_value() && out->cluster_id.has_value());
   if (conf_read_) return;

@@ -37,6 +37,7 @@ absl::StatusOr<std::vector<std::string>> Control::AskNodes(const Budget& budget,
 }
 
 absl::StatusOr<Traits> Control::AskTraits(const Budget& budget) {
+  if (version_) return TraitsOf(*version_);
   MAINSTAY_ASSIGN_OR_RETURN(const Term text, Ask(budget, {"rabbit_misc", "version"}));
   MAINSTAY_ASSIGN_OR_RETURN(const Version version, ParseVersion(text.Words()));
   return TraitsOf(version);

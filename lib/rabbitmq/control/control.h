@@ -10,6 +10,7 @@
 #ifndef MAINSTAY_LIB_RABBITMQ_CONTROL_CONTROL_H_
 #define MAINSTAY_LIB_RABBITMQ_CONTROL_CONTROL_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,9 @@ class Control {
  public:
   // `caller` must outlive this object. `node` is the name of the node that it calls.
   Control(erlang::Caller* caller, std::string node) : caller_(*caller), node_(std::move(node)) {}
+
+  // Saves a call in most functions. Only for a caller that sees each new connection, and then sets nullopt.
+  void SetVersion(std::optional<Version> version) { version_ = version; }
 
   // ---- queries ----
   absl::StatusOr<Check> CheckHealth();  // boot state, then alarms and partitions
@@ -110,7 +114,7 @@ class Control {
   class Budget;  // one deadline for all calls of one function
   absl::StatusOr<erlang::Term> Ask(const Budget& budget, const Function& function,
                                    std::vector<erlang::Term> arguments = {});
-  // Asked each time: the node may have been restarted as another version behind the caller's connection.
+  // Without SetVersion it asks each time: the node may have been restarted as another version.
   absl::StatusOr<Traits> AskTraits(const Budget& budget);
   absl::StatusOr<bool> OnKhepri(const Budget& budget, const Traits& traits);
   absl::StatusOr<std::vector<std::string>> AskNodes(const Budget& budget, const Function& function,
@@ -130,6 +134,7 @@ class Control {
 
   erlang::Caller& caller_;
   const std::string node_;
+  std::optional<Version> version_;
 };
 
 }  // namespace mainstay::rabbitmq

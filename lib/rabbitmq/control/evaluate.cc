@@ -12,15 +12,16 @@ namespace {
 using erlang::Term;
 
 // Syntax trees are large. Kept in the node, they take none of the agent's memory and are not sent at each poll.
-// The text is the key, so agents of two versions do not mix theirs up.
+// The text is the key, so agents of two versions do not mix theirs up. The fun keeps the tree out of the
+// bindings, which erl_eval returns with the value.
 constexpr char kRunCached[] =
-    "{Text, Bindings} = Query, Key = {mainstay_query, Text},"
+    "(fun({Text, Bindings}) -> Key = {mainstay_query, Text},"
     "Forms = case persistent_term:get(Key, none) of"
     "  none ->"
     "    {ok, Tokens, _} = erl_scan:string(binary_to_list(Text)), {ok, New} = erl_parse:parse_exprs(Tokens),"
     "    persistent_term:put(Key, New), New;"
     "  Cached -> Cached end,"
-    "element(2, erl_eval:exprs(Forms, Bindings)).";
+    "element(2, erl_eval:exprs(Forms, Bindings)) end)(Query).";
 
 Term Binding(absl::string_view variable, Term value) {
   return Term::List({Term::Tuple({Term::Atom(variable), std::move(value)})});

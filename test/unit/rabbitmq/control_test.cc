@@ -152,6 +152,18 @@ Node ClusterOfTwo(const std::string& version) {
   return node;
 }
 
+TEST(Control, AsksForTheVersionUnlessItIsSet) {
+  Node node("3.10.8");
+  Control control(&node, "r@a");
+  control.SetVersion(*control.GetVersion());
+  node.calls.clear();
+  EXPECT_FALSE(*control.OnKhepri());
+  EXPECT_TRUE(node.calls.empty());
+  control.SetVersion(std::nullopt);
+  EXPECT_FALSE(*control.OnKhepri());
+  EXPECT_THAT(node.calls, Contains(HasSubstr("version")));
+}
+
 TEST(Control, ForgetsReplicasFirst) {
   Node node = ClusterOfTwo("3.10.8");
   EXPECT_TRUE(Control(&node, "r@a").Forget("r@b").ok());
