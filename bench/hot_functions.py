@@ -1,8 +1,9 @@
 #!/usr/bin/python3
-"""./dev bench --hot-functions: writes agent/hot_functions.txt, the functions that an agent runs all the time.
+"""./dev bench --hot-functions: writes agent/hot_functions*.txt, the functions that an agent runs all the time.
 
 The linker puts them side by side. Scattered, they keep most of the program resident, because the kernel maps 64 KiB around each
 page that is used. A stale list only costs memory: run this when `./dev bench` shows that the agent has grown.
+Debian 12 and 13 each have a list, and a run writes that of its own system.
 
 A primary and a standby run under callgrind while they archive, relay the database's log and are scraped. Then the agent of a
 RabbitMQ broker does.
@@ -24,7 +25,6 @@ from backup_server import TlsMinio
 from rabbit_beside import Beside
 from rabbit_servers import Servers
 
-LIST = ROOT / "agent" / "hot_functions.txt"
 PERIOD = 10  # seconds between two calls of KeepMemorySmall, each of which ends a profile
 
 
@@ -109,11 +109,14 @@ def main() -> None:
     if problem := TlsMinio.install():
         sys.exit(f"./dev bench --hot-functions needs MinIO: {problem}")
     build = procs.find_build(None)
+    link = output("ninja", "-C", build, "-t", "commands", "agent/mainstay").splitlines()[-1]
+    if not (used := re.search(r"--section-ordering-file,(\S+)", link)):
+        sys.exit(f"the agent in {build} is linked without a list: it needs the preset release, and ld.gold")
     sections = sections_of(called_beside_a_broker() | called_functions(build), build)
     if not sections:
         sys.exit("callgrind wrote no profile: has KeepMemorySmall been renamed?")
-    LIST.write_text("# Written by ./dev bench --hot-functions; do not edit.\n" + "".join(f"{name}\n" for name in sorted(sections)))
-    print(f"{LIST}: {len(sections)} functions")
+    pathlib.Path(used[1]).write_text("# Written by ./dev bench --hot-functions; do not edit.\n" + "".join(f"{name}\n" for name in sorted(sections)))
+    print(f"{used[1]}: {len(sections)} functions")
 
 
 if __name__ == "__main__":

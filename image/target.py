@@ -1,6 +1,7 @@
 """What a build folder was built for: the architecture, and the Debian tree (this machine's or a sysroot) whose libraries it used."""
 import dataclasses
 import os
+import platform
 import re
 import subprocess
 
@@ -14,6 +15,12 @@ def run(*argv: str | os.PathLike[str], timeout: int = 300) -> str:
     if done.returncode:
         raise RuntimeError(f"{' '.join(map(str, argv))[:200]}: {(done.stderr or done.stdout).strip()[-800:]}")
     return done.stdout
+
+
+def distribution() -> str:
+    """This machine's, such as debian13. The libraries of every build here are its."""
+    system = platform.freedesktop_os_release()
+    return system["ID"] + system.get("VERSION_ID", "")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -20,7 +20,6 @@ DOC = "usr/share/doc/mainstay"
 # What is copied, and where: into a folder if that ends with a slash.
 FILES = (
     ("agent/ctl/kubectl-mainstay", "usr/bin/"),
-    ("package/debian/systemd/*", "lib/systemd/system/"),
     ("package/debian/needrestart.conf", "etc/needrestart/conf.d/mainstay.conf"),
     ("package/debian/completion/bash", "usr/share/bash-completion/completions/mainstay"),
     ("package/debian/completion/zsh", "usr/share/zsh/vendor-completions/_mainstay"),
@@ -43,7 +42,7 @@ Its programs contain the following libraries of Debian, under their own licences
 """
 
 
-def _maintainer() -> str:
+def maintainer() -> str:
     """The project has no address of its own, so whoever made the commit answers for its package."""
     if (ROOT / ".git").exists():
         return target.run("git", "-C", ROOT, "log", "-1", "--format=%cn <%ce>").strip()
@@ -61,19 +60,23 @@ def _glibc(made: target.Target) -> str:
     return max(versions, key=lambda version: [int(number) for number in version.split(".")])
 
 
-def _contents(made: target.Target, version: str, epoch: int, maintainer: str, scratch: Path) -> dict[str, bytes]:
+def _contents(made: target.Target, version: str, epoch: int, author: str, scratch: Path) -> dict[str, bytes]:
     files = {}
     for program in (target.AGENT, target.SHIM):
         made.strip(program, scratch / "stripped")
         files[f"usr/bin/{Path(program).name}"] = (scratch / "stripped").read_bytes()
-    for pattern, to in FILES:
+    # lintian wants units below /lib on Debian 12, and nothing there on later releases.
+    units = "lib/systemd/system/" if target.distribution() == "debian12" else "usr/lib/systemd/system/"
+    for pattern, to in (*FILES, ("package/debian/systemd/*", units)):
         sources = sorted(ROOT.glob(pattern))
         if not sources:
             raise RuntimeError(f"the Debian package needs {pattern}, which {ROOT} lacks")
         files.update({to + source.name if to.endswith("/") else to: source.read_bytes() for source in sources})
+    (bin_dir,) = notices.named_here(("/usr/lib/postgresql/{postgresql}/bin",))
+    files.update({name: re.sub(rb"/usr/lib/postgresql/\d+/bin", bin_dir.encode(), data) for name, data in files.items() if name.startswith(f"{DOC}/examples/")})
     compressed = {f"usr/share/man/man1/{name}": roff for name, roff in manpages.pages(version, time.strftime("%Y-%m-%d", time.gmtime(epoch))).items()}
     compressed[f"{DOC}/changelog"] = (f"mainstay ({version}) stable; urgency=medium\n\n  * Version {version}. CHANGELOG.md beside this file lists the changes.\n\n"
-                                      f" -- {maintainer}  {email.utils.formatdate(epoch).replace('-0000', '+0000')}\n")
+                                      f" -- {author}  {email.utils.formatdate(epoch).replace('-0000', '+0000')}\n")
     files.update({f"{name}.gz": gzip.compress(text.encode(), mtime=0) for name, text in compressed.items()})
     files[f"{DOC}/copyright"] = (COPYRIGHT + notices.licences(notices.linked(made.build), common=False)).encode()
     return dict(sorted(files.items()))
@@ -90,15 +93,16 @@ def _control(files: dict[str, bytes], **fields: str) -> dict[str, bytes]:
 
 
 def build(build: Path, arch: str, version: str, epoch: int, out: Path) -> Path:
-    """Writes mainstay_VERSION_ARCH.deb into `out`. No program of `build` is run, so it may be a cross-build."""
+    """Writes mainstay_VERSION+deb13_ARCH.deb, or the like, into `out`. No program of `build` is run, so it may be a cross-build."""
     made = target.of(build)
     if made.arch != arch:
         raise RuntimeError(f"the programs in {build} are for {made.arch}, not for {arch}: name a build for {arch}")
+    version += "+" + target.distribution().replace("debian", "deb")  # so apt takes the package for a newer Debian as an upgrade
     package = out / f"mainstay_{version}_{arch}.deb"
-    version, maintainer = version.replace("-", "~"), _maintainer()  # to dpkg, 1.0~rc1 comes before 1.0
+    version, author = version.replace("-", "~"), maintainer()  # to dpkg, 1.0~rc1 comes before 1.0
     with tempfile.TemporaryDirectory(prefix="mainstay-deb-") as scratch:
-        files = _contents(made, version, epoch, maintainer, Path(scratch))
-        files.update(_control(files, version=version, arch=arch, maintainer=maintainer, glibc=_glibc(made)))
+        files = _contents(made, version, epoch, author, Path(scratch))
+        files.update(_control(files, version=version, arch=arch, maintainer=author, glibc=_glibc(made)))
         tree = Path(scratch, "tree")
         (tree / "etc/mainstay").mkdir(parents=True)
         for name, data in files.items():

@@ -30,7 +30,8 @@ def as_checked_out(source: str, to: str) -> None:
     os.chmod(to, 0o700 if os.stat(source).st_mode & 0o100 else 0o600)
 
 
-def check(out: Path, options: list[str], epoch: int) -> None:
+def check(out: Path, names: list[str], options: list[str], epoch: int) -> None:
+    """`names`: the files in `out` that `./dev package OPTIONS` makes."""
     with tempfile.TemporaryDirectory(prefix="mainstay-again-") as scratch:
         root = Path(scratch, "another", "checkout")
         print(f"    once more in {root}, without the compiler cache", file=sys.stderr, flush=True)
@@ -41,9 +42,9 @@ def check(out: Path, options: list[str], epoch: int) -> None:
         if subprocess.run([root / "dev", "package", *options], env=environment, umask=0o077, stdout=sys.stderr, check=False, timeout=6 * 3600).returncode:
             raise RuntimeError("the second build failed (above)")
         second, kept = root / "build" / "package", programs.ROOT / "build" / "package-again"
-        if different := differences(out, second):
+        if different := [name for name in differences(out, second) if name in names or (second / name).exists()]:
             if kept.exists():
                 shutil.rmtree(kept)
             shutil.copytree(second, kept)
             raise RuntimeError(f"the second build differs in {', '.join(different)}; `diffoscope {out} {kept}` shows where")
-    print(f"The second build gave the same bytes in all {len(sums(out))} files.")
+    print(f"The second build gave the same bytes in all {len(names)} files.")

@@ -29,12 +29,13 @@ def relationship(one: str, kind: str, other: str, comment: str = "") -> dict[str
     return {"spdxElementId": one, "relationshipType": kind, "relatedSpdxElement": other, **({"comment": comment} if comment else {})}
 
 
-def build(made: target.Target, version: str, epoch: int, out: Path) -> Path:
-    name = f"mainstay-agent-{version}-linux-{made.arch}"
+def build(made: target.Target, version: str, epoch: int, out: Path, with_image: bool) -> Path:
+    """`with_image`: the image and the command line are of this build too, not only a Debian package."""
+    name = f"mainstay-agent-{version}-{'linux' if with_image else target.distribution()}-{made.arch}"
     packages: list[dict[str, Any]] = [{"SPDXID": MAINSTAY, "name": "mainstay", "versionInfo": version, "licenseDeclared": "Apache-2.0", **UNKNOWN}]
     relationships = [relationship("SPDXRef-DOCUMENT", "DESCRIBES", MAINSTAY)]
     linked = notices.linked(made.build)
-    for package in notices.in_image(made.build):
+    for package in notices.in_image(made.build) if with_image else linked:
         packages.append(describe(package))
         kind, comment = ("STATIC_LINK", "") if package in linked else ("CONTAINS", "only in the image")
         relationships.append(relationship(MAINSTAY, kind, packages[-1]["SPDXID"], comment))

@@ -52,7 +52,7 @@ def cli(made: target.Target, version: str, epoch: int, out: Path) -> Path:
 
 def library(made: target.Target, version: str, epoch: int, out: Path) -> Path:
     with tempfile.TemporaryDirectory(prefix="mainstay-library-") as scratch:
-        top = Path(scratch, f"mainstay-library-{version}-linux-{made.arch}")
+        top = Path(scratch, f"mainstay-library-{version}-{target.distribution()}-{made.arch}")
         target.run("env", "-u", "DESTDIR", "cmake", "--install", made.build, "--prefix", top, "--component", "library")
         for path in top.rglob("*.a"):
             target.run(f"{made.triplet}-strip", "--strip-debug", "--enable-deterministic-archives", path)

@@ -9,8 +9,10 @@ concurrency: release-${{ github.ref }}
 jobs:
   release:
     runs-on: ubuntu-latest
-    container: debian:12
-    timeout-minutes: 300
+    container:
+      image: debian:12
+      options: --privileged  # Debian 13 builds in namespaces of its own
+    timeout-minutes: 360
     permissions:
       contents: read
       packages: write

@@ -5,15 +5,21 @@ import os
 import pathlib
 import signal
 import subprocess
+import sys
 import time
 
+sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("package", "image")]
+import debian_root
+import target
+
+RELEASE = os.environ.get("MAINSTAY_DEBIAN") or target.distribution()  # such as debian13
 CLONE_NEWNET = 0x40000000
 HOSTS = {"kubernetes": "192.0.2.1", "db1": "192.0.2.11", "db2": "192.0.2.12", "db3": "192.0.2.13"}
 BRIDGE = "machines"
 # The trees in which systemd keeps track of its services, in either layout of cgroups.
 CGROUPS = ("/sys/fs/cgroup", "/sys/fs/cgroup/unified", "/sys/fs/cgroup/systemd")
 BASE = "systemd-sysv,dbus,procps,man-db,bash-completion,zsh,fish,needrestart"
-SERVERS = "postgresql-15 redis-server rabbitmq-server ca-certificates"
+SERVERS = "postgresql redis-server rabbitmq-server ca-certificates"
 
 
 def run(*argv, timeout=120):
@@ -47,18 +53,12 @@ def cannot():
     return None
 
 
-def sources():
-    return sorted(set(run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) main", "Origin: Debian", "Identifier: Packages").splitlines()))
-
-
 def bootstrap(root):
     """From this machine's sources of Debian. The servers are only downloaded, so that apt can install them later without a network."""
-    if not sources():
-        run("apt-get", "-q", "update", timeout=600)
     download = f'APT_CONFIG="$MMDEBSTRAP_APT_CONFIG" apt-get -q -y --download-only install {SERVERS}'
     run("mmdebstrap", "--variant=apt", "--mode=root", "--skip=cleanup/apt", f"--include={BASE}", "--dpkgopt=force-unsafe-io",
         '--aptopt=Acquire::Retries "3"', '--aptopt=APT::Get::Assume-Yes "true"', '--aptopt=APT::Install-Recommends "false"',
-        f"--customize-hook={download}", "", root, *sources(), timeout=900)
+        f"--customize-hook={download}", "", root, *debian_root.sources(RELEASE), timeout=900)
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in HOSTS.items()))
     (root / "etc/resolv.conf").write_text("")
     (root / "etc/hostname").unlink(missing_ok=True)

@@ -107,8 +107,8 @@ class OneMachine(Case):
         return [self.show(" ".join(units), "MainPID"), *map(self.started, "abc")]
 
     def assert_shut_down_cleanly(self, member, machine_runs=True):
-        control = f"/usr/lib/postgresql/15/bin/pg_controldata /var/lib/mainstay/{member}/data"
-        said = self.m.sh(control) if machine_runs else machines.run("chroot", self.m.root, *control.split())
+        control = f"/usr/lib/postgresql/*/bin/pg_controldata /var/lib/mainstay/{member}/data"
+        said = self.m.sh(control) if machine_runs else machines.run("chroot", self.m.root, "sh", "-c", control)
         self.assertRegex(said, r"cluster state: +shut down")
 
     def test_the_page_ends_with_a_failover(self):
@@ -213,7 +213,7 @@ class OneMachine(Case):
 
     def test_an_upgrade_restarts_no_member(self):
         before, coordinator = self.processes(), self.show("mainstay-coordinator", "MainPID")
-        newer = debs.make(self.m.root / "var/tmp", debs.VERSION + "+1")
+        newer = debs.make(self.m.root / "var/tmp", debs.VERSION + ".1")
         self.assertIn("were not restarted", self.m.sh(f"NEEDRESTART_MODE=a apt install /var/tmp/{newer.name}"))
         self.assertEqual(self.processes(), before)
         self.assertNotEqual(self.show("mainstay-coordinator", "MainPID"), coordinator, "needrestart did nothing at all, so the test shows nothing about it")

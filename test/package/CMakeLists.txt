@@ -5,3 +5,5 @@ endif()
 foreach(name package portable arm64 same_bytes)
   mainstay_script_test(NAME install_${name} COMMAND test_${name}.py -v LABELS long TIMEOUT 1800 ALONE)
 endforeach()
+# Its first run installs another Debian, and compiles there.
+mainstay_script_test(NAME install_debians COMMAND test_debians.py -v LABELS long TIMEOUT 2700 ALONE)

@@ -16,11 +16,13 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "test" / "integration"), str(ROOT / "image"), str(ROOT / "package")]
 import archive
 import image
+import target
 from base import BOUND, ClusterCase
 from procs import now_ns
 
 VERSION = image.version()
 NATIVE = archive.architecture()
+DEBIAN = target.distribution().removeprefix("debian")
 
 
 def run(*argv, timeout=300, **options):

@@ -5,7 +5,7 @@ import re
 import sys
 import unittest
 
-from packaged import NATIVE, ROOT, VERSION, FailoverCase, as_build, files_with, images, output, package, unpack
+from packaged import DEBIAN, NATIVE, ROOT, VERSION, FailoverCase, as_build, files_with, images, output, package, unpack
 from base import main, say
 from programs import SYSROOT
 
@@ -30,13 +30,13 @@ class Files(unittest.TestCase):
         self.assertEqual(IMAGES["amd64"][0]["config"], IMAGES["arm64"][0]["config"])
 
     def test_all_code_is_for_arm64_and_for_pages_of_64_kib(self):
-        folders = [IMAGES["arm64"][1], *(unpack(OUT / f"mainstay-{part}-{VERSION}-linux-arm64.tar.gz") for part in ("cli", "library"))]
+        folders = [IMAGES["arm64"][1], *(unpack(OUT / f"mainstay-{name}-arm64.tar.gz") for name in (f"cli-{VERSION}-linux", f"library-{VERSION}-debian{DEBIAN}"))]
         for folder in folders:
             self.assertEqual(files_with(f"{ROOT}/", folder), [])
             headers = output("readelf", "-hlW", *files_with("\x7fELF\2\1\1", folder))
             self.assertEqual(set(re.findall(r"Machine: +(.*)", headers)), {"AArch64"})
             self.assertLessEqual(set(re.findall(r"(?m)^ +LOAD .* (\w+)$", headers)), {"0x10000"})
-        self.assertEqual(output("dpkg-deb", "--field", OUT / f"mainstay_{VERSION}_arm64.deb", "Architecture"), "arm64\n")
+        self.assertEqual(output("dpkg-deb", "--field", OUT / f"mainstay_{VERSION}+deb{DEBIAN}_arm64.deb", "Architecture"), "arm64\n")
 
     def test_the_sbom_names_what_was_linked(self):
         listed = {p["name"]: p["versionInfo"] for p in json.loads((OUT / f"mainstay-agent-{VERSION}-linux-arm64.spdx.json").read_text())["packages"]}

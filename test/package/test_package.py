@@ -8,7 +8,7 @@ import shutil
 import ssl
 import unittest
 
-from packaged import NATIVE, ROOT, VERSION, files_with, images, output, package, run, scratch, unpack
+from packaged import DEBIAN, NATIVE, ROOT, VERSION, files_with, images, output, package, run, scratch, unpack
 import conda
 import notices
 import programs
@@ -18,6 +18,7 @@ import sysroot
 
 BUILD = ROOT / "build" / "release"
 PLATFORM = f"{VERSION}-linux-{NATIVE}"
+LIBRARY = f"mainstay-library-{VERSION}-debian{DEBIAN}-{NATIVE}.tar.gz"
 OUT = None
 
 
@@ -33,7 +34,7 @@ def listed():
 
 class Folder(unittest.TestCase):
     def test_all_files_and_their_checksums(self):
-        names = {f"mainstay-agent-{VERSION}.oci.tar", f"mainstay_{VERSION}_{NATIVE}.deb", f"mainstay-cli-{PLATFORM}.tar.gz", f"mainstay-library-{PLATFORM}.tar.gz",
+        names = {f"mainstay-agent-{VERSION}.oci.tar", f"mainstay_{VERSION}+deb{DEBIAN}_{NATIVE}.deb", f"mainstay-cli-{PLATFORM}.tar.gz", LIBRARY,
                  f"mainstay-manual-{VERSION}.tar.gz", f"mainstay-agent-{PLATFORM}.spdx.json",
                  *(f"{chart}-{VERSION}.tgz" for chart in ("postgresql", "redis", "rabbitmq", "coordinator", "mainstay"))}
         self.assertEqual(set(os.listdir(OUT)), {*names, "SHA256SUMS"})
@@ -55,6 +56,7 @@ class Folder(unittest.TestCase):
 
     def test_wrong_usage_names_value_and_remedy(self):
         for words, environment, text in ((["--arch", "x86_64"], {}, "'x86_64'; give some of amd64,arm64"), (["--only", "cli,rpm"], {}, "'rpm'; give some of image,"),
+                                         (["--debian", "trixie"], {}, "'trixie'; give some of 12,13"),
                                          (["--out", ROOT / "LICENSE"], {}, "LICENSE is a file"), ([], {"SOURCE_DATE_EPOCH": "today"}, "'today'")):
             done = run(ROOT / "dev", "package", *words, env={**os.environ, **environment})
             self.assertEqual(done.returncode, 2, done.stderr)
@@ -68,7 +70,7 @@ class Folder(unittest.TestCase):
         self.assertEqual(set(trusted), {ssl.PEM_cert_to_DER_cert(path.read_text()) for path in pathlib.Path("/usr/share/ca-certificates/mozilla").iterdir()})
 
     def test_a_program_builds_with_the_library_wherever_it_is_unpacked(self):
-        prefix, build = unpack(OUT / f"mainstay-library-{PLATFORM}.tar.gz"), scratch()
+        prefix, build = unpack(OUT / LIBRARY), scratch()
         output("cmake", "-G", "Ninja", "-S", ROOT / "test/install/consumer", "-B", build, f"-DCMAKE_PREFIX_PATH={prefix}")
         self.assertIn(f"{prefix}/", output("ninja", "-v", "-C", build))
 
@@ -103,11 +105,11 @@ class Materials(unittest.TestCase):
             report = json.loads(output(tools / "bin/syft", *source, "-o", "syft-json", env={**os.environ, "SYFT_CHECK_FOR_APP_UPDATE": "false"}))
             found = {p["name"]: p for p in report["artifacts"] if p["type"] == "deb"}
             self.assertEqual({name: p["version"] for name, p in found.items()}, listed(), source)
-            self.assertRegex(found["libssl-dev"]["purl"], r"^pkg:deb/debian/libssl-dev@.*distro=debian-12.*upstream=openssl")
+            self.assertRegex(found["libssl-dev"]["purl"], rf"^pkg:deb/debian/libssl-dev@.*distro=debian-{DEBIAN}.*upstream=openssl")
 
     def test_a_library_that_debian_has_replaced_is_named(self):
         (openssl,) = (p for p in notices.linked(BUILD) if p.source == "openssl")
-        self.assertRegex("".join(sysroot.outdated([dataclasses.replace(openssl, source_version="3.0.1-1")])), r"^openssl 3\.0\.1-1 \(Debian has 3\.0\.")
+        self.assertRegex("".join(sysroot.outdated([dataclasses.replace(openssl, source_version="3.0.1-1")])), r"^openssl 3\.0\.1-1 \(Debian has 3\.\d+\.")
         self.assertEqual(sysroot.outdated([dataclasses.replace(openssl, source_version="9.0-1")]), [])
 
     def test_objects_from_before_an_upgrade_are_compiled_again(self):

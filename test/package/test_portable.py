@@ -38,8 +38,12 @@ class Storage(http.server.BaseHTTPRequestHandler):
 
 
 def setUpModule():
+    prepare(package("--arch", NATIVE, "--only", "cli"))
+
+
+def prepare(out):
     global TOP, OLD
-    TOP = unpack(package("--arch", NATIVE, "--only", "cli") / f"mainstay-cli-{VERSION}-linux-{NATIVE}.tar.gz")
+    TOP = unpack(out / f"mainstay-cli-{VERSION}-linux-{NATIVE}.tar.gz")
     OLD = scratch()
     for version, name in (("2", "libc6"), ("247", "libnss-myhostname")):
         if why := debs.unpack(OLD, version, [name], ["bullseye"]):
@@ -93,7 +97,7 @@ class Portable(FailoverCase):
     def test_beside_an_older_glibc_and_its_modules(self):
         (OLD / "etc/nsswitch.conf").write_text("hosts: myhostname files dns\npasswd: compat\n")
         shutil.copy(ROOT / "build/release/agent/mainstay", OLD)
-        self.assertIn("GLIBC_2.36' not found", run("chroot", OLD, "/mainstay", "--version").stderr)
+        self.assertRegex(run("chroot", OLD, "/mainstay", "--version").stderr, r"GLIBC_2\.3[68]' not found")
         self.works_in(OLD)
 
     def test_it_is_an_agent_as_well(self):

@@ -2,6 +2,7 @@
 
 #include <map>
 #include <set>
+#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -24,7 +25,7 @@ bool Same(absl::string_view field, const Json& a, const Json& b) {
   return std::set<Json>(a.begin(), a.end()) == std::set<Json>(b.begin(), b.end());
 }
 
-const Json& At(const Json& object, const std::string& field) {
+const Json& At(const Json& object, std::string_view field) {
   static const Json& none = *new Json();
   const auto at = object.is_object() ? object.find(field) : object.end();
   return at == object.end() ? none : *at;

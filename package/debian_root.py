@@ -1,0 +1,102 @@
+"""Another release of Debian in a root file system, with a copy of this checkout. It shares only the kernel and the network with this machine."""
+import contextlib
+import fcntl
+import os
+import re
+import shutil
+import stat
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import standin
+from target import run
+
+ROOT = Path(__file__).resolve().parents[1]
+CODENAMES = {"debian12": "bookworm", "debian13": "trixie"}  # the releases that get a package, oldest first
+LOCAL_CAS = "usr/local/share/ca-certificates"  # behind a proxy, mirrors and PyPI are trusted only with those of this machine
+# Mounts and processes end with their namespaces, so nothing of this machine is below the root when that is deleted.
+UNSHARE = ("setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private", "--pid", "--ipc", "--kill-child", "--mount-proc")
+ENTER = """mount --bind "$0" "$0"; mount -t proc proc "$0/proc"; mount -t sysfs -o ro sysfs "$0/sys"; mount --rbind /dev "$0/dev"; mount -t tmpfs shm "$0/dev/shm"
+chroot "$0" env -i -C /mainstay HOME=/root PATH=/usr/sbin:/usr/bin "$@"; exit"""
+
+
+def permitted() -> bool:
+    return os.geteuid() == 0 and subprocess.run([*UNSHARE, "true"], capture_output=True, timeout=60, check=False).returncode == 0
+
+
+def sources(release: str) -> list[str]:
+    """This machine's mirrors of Debian, for that release."""
+    def own() -> list[str]:
+        return run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) main", "Origin: Debian", "Identifier: Packages").splitlines()
+    if not own():
+        run("apt-get", "-q", "update", timeout=600)
+    return sorted({re.sub(r" [a-z]+(\S* main)$", rf" {CODENAMES[release]}\1", line) for line in own()})
+
+
+def mirror(source: Path, to: Path, kept: tuple[str, ...] = ("build",), ignored: tuple[str, ...] = (".cache", ".git")) -> None:
+    """A changed file gets the present time, which ninja goes by: in another checkout it may be older than the last build. The others keep theirs."""
+    def kind(path: Path) -> int:
+        return stat.S_IFMT(path.lstat().st_mode)
+
+    def same(old: Path, new: Path) -> bool:
+        return kind(old) == kind(new) and not old.is_symlink() and (old.is_dir() or old.read_bytes() == new.read_bytes())
+    to.mkdir(exist_ok=True)
+    wanted = {path.name: path for path in source.iterdir() if path.name not in (*kept, *ignored, "__pycache__") and not to.is_relative_to(path)}
+    for old in to.iterdir():
+        if old.name in kept or old.name in wanted and same(old, wanted[old.name]):
+            continue
+        if kind(old) == stat.S_IFDIR:
+            shutil.rmtree(old)
+        else:
+            old.unlink()
+    for name, path in wanted.items():
+        if kind(path) == stat.S_IFDIR:
+            mirror(path, to / name, (), ())
+        elif (to / name).exists():
+            shutil.copymode(path, to / name)
+        else:
+            shutil.copy(path, to / name, follow_symlinks=False)
+
+
+class System:
+    def __init__(self, root: Path, release: str):
+        self.root, self.release, self.checkout = root, release, root / "mainstay"
+
+    @contextlib.contextmanager
+    def locked(self) -> Iterator[None]:
+        """All checkouts of a machine share its cache."""
+        self.root.parent.mkdir(parents=True, exist_ok=True)
+        with open(f"{self.root}.lock", "w", encoding="utf-8") as lock:
+            try:
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise RuntimeError(f"another build uses {self.root}: wait for its end, or set MAINSTAY_CACHE to another folder") from None
+            yield
+
+    def provide(self) -> None:
+        """The first call installs a system that has only apt. Each call copies the checkout as it is now, and keeps the system's build folder."""
+        if not self.root.exists():
+            self.bootstrap()
+        mirror(ROOT, self.checkout)
+
+    def bootstrap(self) -> None:
+        fresh = self.root.with_name(f"{self.root.name}.new")  # an interrupted run must not leave half a system
+        if fresh.exists():
+            shutil.rmtree(fresh)
+        fresh.parent.mkdir(parents=True, exist_ok=True)
+        run(*UNSHARE, "mmdebstrap", "--variant=apt", "--mode=root", "--dpkgopt=force-unsafe-io", '--aptopt=Acquire::Retries "3"', CODENAMES[self.release],
+            fresh, *sources(self.release), timeout=600)
+        shutil.copy("/etc/hosts", fresh / "etc")
+        if os.path.isdir(f"/{LOCAL_CAS}"):
+            shutil.copytree(f"/{LOCAL_CAS}", fresh / LOCAL_CAS, dirs_exist_ok=True)
+        fresh.rename(self.root)
+
+    def argv(self, *command: str) -> list[str]:
+        """Runs in the copy of the checkout. The command may begin with NAME=VALUE."""
+        proxies = [f"{name}={value}" for name, value in os.environ.items() if name.lower().endswith("_proxy")]
+        return [*UNSHARE, "sh", "-euc", ENTER, str(self.root), *proxies, *command]
+
+
+def cached(release: str) -> System:
+    return System(Path(os.path.abspath(standin.cache(release))), release)
