@@ -12,6 +12,7 @@ CORES = len(os.sched_getaffinity(0))
 # Labels of ctest. A test without any of them is of the kind `unit`.
 KINDS = ("tidy", "servers", "helm", "api", "pods", "faults", "platform", "volumes", "sites", "major", "publish", "tutorial", "storages", "versions", "scale",
          "deb", "debian13", "sanitized", "long")
+SERVERS = r"\w+=[\d.]+(?:\+\w+=[\d.]+)*"  # postgresql=18+redis=8.8
 CANNOT = 3  # the exit status of what this machine cannot do
 
 
@@ -103,11 +104,12 @@ class Unknown(Exception):
 
 
 def on_version(word: str) -> Part:
-    """postgresql=18:backup,drill"""
+    """postgresql=18:backup,drill, or postgresql=18+redis=8.8:inputs"""
     version, _, suites = word.partition(":")
+    servers = version.replace("+", " --beside ").split()
     browser = BROWSER if IN_A_BROWSER & {f"integration_{name}" for name in suites.split(",")} else ()
-    return Part(version if "," in suites else word, suites.replace(",", ", "), 3600, ((sys.executable, VERSIONS, version, "--tests", suites),),
-                ((sys.executable, VERSIONS, "--fetch", version), *browser))
+    return Part(version if "," in suites else word, suites.replace(",", ", "), 3600, ((sys.executable, VERSIONS, *servers, "--tests", suites),),
+                ((sys.executable, VERSIONS, "--fetch", *servers), *browser))
 
 
 def some_of(word: str) -> Part:
@@ -131,7 +133,7 @@ def choose(words: list[str]) -> list[Part]:
             chosen[word] = PARTS[word]
         elif word.partition(":")[0] in PARTS:
             chosen[word] = some_of(word)
-        elif re.fullmatch(r"\w+=[\d.]+:[\w,]+", word):
+        elif re.fullmatch(rf"{SERVERS}:[\w,]+", word):
             chosen[word] = on_version(word)
         elif re.fullmatch(r"[a-z]+_\w+", word):
             tests.append(word)

@@ -12,7 +12,7 @@ from parts import ROOT, Part
 
 TABLE = pathlib.Path(__file__).with_name("suites.txt")
 DURATIONS = "durations.jsonl"  # beside the logs
-ROW = re.compile(r"([\w:]+) +(debian|own|\w+=[\d.]+) +(<?)(\d+)(\*?)(\s.*|)", re.S)
+ROW = re.compile(rf"([\w:]+) +(debian|own|{parts.SERVERS}) +(<?)(\d+)(\*?)(\s.*|)", re.S)
 IMPORT = re.compile(r"^ *(?:from \.*([\w.]*) )?import (\([^)]*|[\w., ]+)", re.M)
 
 
@@ -78,7 +78,7 @@ class Table:
         """The seconds of each thing that a fresh machine must prepare for it."""
         part = row.part()
         names = {preparation(part, command) for command in part.prepare}
-        return {row.server if name == "prepare:server" else name: self.preparations[name].seconds for name in names}
+        return {what: self.preparations[name].seconds for name in names for what in (row.server.split("+") if name == "prepare:server" else (name,))}
 
     def record(self, durations: pathlib.Path, fresh: bool) -> list[str]:
         """Takes a row's last time or, if it depends on caches, its longest. Returns the lines that changed."""

@@ -102,6 +102,20 @@ class Runner(Scratch):
         self.assertEqual(status, 1)
         self.assertIn("the supported versions are 13, ", out)
 
+    def test_on_another_version_a_suite_keeps_its_timeout_and_names_what_it_skips(self):
+        self.through_ctest("Some", "Nothing", "Hanging")
+        for server in ("postgresql-14", "redis-server-7.2"):
+            (self.folder / "servers" / server / "conda-meta").mkdir(parents=True)
+            (self.folder / "servers" / server / "conda-meta" / f"{server}.1-0.json").touch()
+        with (self.folder / "CTestTestfile.cmake").open("a") as tests:
+            tests.write('add_test(Both sh -c "echo $MAINSTAY_PG_BIN $MAINSTAY_REDIS_BIN | grep postgresql-14.*redis-server-7.2")\n')
+        [part] = parts.choose(["postgresql=14+redis=7.2:Some,Nothing,Hanging,Both"])[1:]
+        status, out = self.report(parts.Part("a", "", 100, (("env", f"MAINSTAY_BUILD={self.folder}", f"MAINSTAY_CACHE={self.folder}", *part.commands[0]),)))
+        self.assertEqual(status, 1)
+        self.assertIn("2 passed, 1 failed, 1 skipped; 1 single cases skipped", out)
+        for line in ("postgresql 14.1 Some, Some.test_page: no browser", "postgresql 14.1 Nothing: no valkey"):
+            self.assertIn(f"\n  {line}\n", out)
+
     def test_pods_name_the_clients_left_out_and_the_outages_over_their_goal(self):
         (self.folder / "pods.py").write_text(PODS.format(root=parts.ROOT))
         (self.folder / "CTestTestfile.cmake").write_text(f"add_test(pods {sys.executable} pods.py)\n")

@@ -12,6 +12,7 @@ import datetime
 import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -24,7 +25,9 @@ import system_servers
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(os.path.join(ROOT, "bench"))
+sys.path.append(os.path.join(ROOT, "test", "ci"))
 import marks  # noqa: E402
+import results as reports  # noqa: E402
 
 DOCS = os.path.join(ROOT, "docs", "VERSIONS.md")
 JSON_FILE = os.path.join(ROOT, "docs", "versions.json")
@@ -33,7 +36,6 @@ BEGIN, END = "<!-- versions: begin (written by ./dev test --versions --write-doc
 CACHE = os.path.join(os.environ.get("MAINSTAY_CACHE") or ("/var/cache/mainstay" if os.geteuid() == 0 else os.path.expanduser("~/.cache/mainstay")), "servers")
 CANNOT = 3  # exit status: ctest calls it skipped
 TURN = 300  # seconds for one server of --turn
-LONGEST = 1800  # seconds for one test
 
 
 class NotHere(SystemExit):
@@ -210,32 +212,28 @@ def tell(well, name, full, test, began, log):
     print(f"{'ok    ' if well else 'FAILED'}  {name} {full:9} {test:20} {time.monotonic() - began:5.0f} s{'' if well else '  ' + os.path.relpath(log, ROOT)}", flush=True)
     if not well:
         with open(log, encoding="utf-8", errors="replace") as f:
-            print("".join(f.readlines()[-40:]), flush=True)
+            print(reports.VERDICT.sub("", "".join(f.readlines()[-40:])), flush=True)  # or it would count twice
 
 
 def tell_skipped(name, version, test, why):
     print(f"skipped {name} {version:9} {test:20} {0:5} s  {why}", flush=True)
 
 
-def command(test):
-    """Programs are run as they are, what is compiled by ctest."""
-    folder, _, rest = test.partition("_")
-    program = os.path.join(ROOT, "test", *((folder, f"test_{rest}.py") if folder in ("helm", "dashboards") else ("integration", f"test_{test}.py")))
-    if os.path.exists(program):
-        return [sys.executable, "-W", "ignore", program]
-    return ["ctest", "--test-dir", os.environ.get("MAINSTAY_BUILD") or os.path.join(ROOT, "build", "release"), "--output-on-failure", "--no-tests=error", "-R", f"^(integration_)?{test}$"]
+def run_suite(test, env, log):
+    """By ctest, so that a suite has the same timeout on every version. The log gets all that it printed."""
+    build = os.environ.get("MAINSTAY_BUILD") or os.path.join(ROOT, "build", "release")
+    well = run(["ctest", "--test-dir", build, "--output-on-failure", "--no-tests=error", "--timeout", "300", "-R", f"^(integration_)?{test}$"], env, log)
+    if not well:
+        return reports.Results(failed=[test])
+    with open(log, "r+", encoding="utf-8", errors="replace") as f:
+        details = pathlib.Path(build, "Testing", "Temporary", "LastTest.log").read_text(encoding="utf-8", errors="replace")
+        found = reports.read(f.read(), details)
+        f.write(details)
+    return found
 
 
-def does_not_apply(log):
-    """All of its cases skipped themselves."""
-    with open(log, encoding="utf-8", errors="replace") as f:
-        text = f.read()
-    ran, skipped = re.findall(r"^Ran (\d+) test", text, re.M), re.findall(r"^OK \(skipped=(\d+)\)", text, re.M)
-    return bool(ran) and ran == skipped
-
-
-def run_version(name, version, at, tests):
-    """{test: did it go well}, of those that this version is for."""
+def run_version(name, version, at, tests, beside):
+    """{test: did it go well}, of those that this version is for. `beside`: the variables of other engines' servers."""
     server, out = SERVERS[name], {}
     full = full_version(server, at)
     for test in tests:
@@ -243,12 +241,14 @@ def run_version(name, version, at, tests):
             tell_skipped(name, full, test, "it is for other versions")
             continue
         began, log = time.monotonic(), log_of(name, version, test)
-        well = run(command(test), environment(server, at), log, LONGEST)
-        if well and does_not_apply(log):
-            tell_skipped(name, full, test, "it is for other versions")
+        found = run_suite(test, {**environment(server, at), **beside}, log)
+        if found.skipped:
+            tell_skipped(name, full, test, found.skipped[0].partition(": ")[2])
             continue
-        tell(well, name, full, test, began, log)
-        out[test] = well
+        out[test] = not found.failed
+        tell(out[test], name, full, test, began, log)
+        for case in found.skipped_cases:
+            print(f"left out: {name} {full} {case}", flush=True)
     return out
 
 
@@ -298,7 +298,7 @@ def turn(day):
                 tell_skipped(name, version, program, e)
                 continue
             since, log = time.monotonic(), log_of(name, version, "turn")
-            well = run([*command(program), *cases], environment(server, at), log, TURN)
+            well = run([sys.executable, "-W", "ignore", os.path.join(ROOT, "test", "integration", f"test_{program}.py"), *cases], environment(server, at), log, TURN)
             tell(well, name, full_version(server, at), program, since, log)
             failed, ran = failed + (not well), ran + 1
             break
@@ -309,6 +309,7 @@ def main():
     p = argparse.ArgumentParser(prog="./dev test --versions", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("servers", nargs="*", metavar="SERVER[=VERSION]", help=f"{', '.join(SERVERS)}, or one version of it: postgresql=17 (default: all)")
     p.add_argument("--tests", help="only these, with commas between them")
+    p.add_argument("--beside", action="append", default=[], metavar="SERVER=VERSION", help="for suites of several engines: the version of another one")
     p.add_argument("--turn", action="store_true", help="a crash or two on one other version of each server than Debian's; the day of the year decides which")
     p.add_argument("--fetch", action="store_true", help="only fetch the servers")
     p.add_argument("--write-docs", action="store_true", help="put the results into docs/VERSIONS.md")
@@ -316,15 +317,20 @@ def main():
     if o.turn:
         turn(datetime.date.today().timetuple().tm_yday)
     wanted = [w.partition("=")[::2] for w in o.servers] or [(name, "") for name in SERVERS]
-    for name, version in wanted:
+    others = [w.partition("=")[::2] for w in o.beside]
+    for name, version in (*wanted, *others):
         if name not in SERVERS:
             p.error(f"no server '{name}': {', '.join(SERVERS)}")
+    for name, version in others:
+        if version not in SERVERS[name].versions:
+            p.error(f"--beside {name}={version}: the supported versions are {', '.join(SERVERS[name].versions)}")
     failed, lacking = 0, False
     for name, only in wanted:
         server = SERVERS[name]
         for version in (only,) if only else server.versions:
             try:
                 at = fetch(server, version)
+                beside = {key: value for other, of in others if (folder := fetch(SERVERS[other], of)) for key, value in SERVERS[other].tell(folder).items()}
             except NotHere as e:
                 if version not in server.versions:
                     p.error(f"{name}={version}: {e}; the supported versions are {', '.join(server.versions)}")
@@ -336,7 +342,7 @@ def main():
                     environment(server, at)  # fetches the version that an upgrade begins with
                     continue
                 tests = o.tests.split(",") if o.tests else sum(server.columns, ())
-                full, results = full_version(server, at), run_version(name, version, at, tests)
+                full, results = full_version(server, at), run_version(name, version, at, tests, beside)
                 failed += len(results) - sum(results.values())
             if o.write_docs:
                 write_row(name, version, full, results)
