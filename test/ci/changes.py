@@ -8,6 +8,7 @@ from parts import ROOT, Unknown
 WINDOW = 4 * 3600
 # A commit of only docs or durations moves neither the window nor the turn.
 CODE = ("--", ".", ":!docs", ":!*.md", ":!test/ci/suites.txt")
+SMALL = 20  # files. A larger commit is about several things.
 
 
 @dataclasses.dataclass
@@ -27,6 +28,12 @@ def git(root: pathlib.Path, *words: str) -> list[str]:
 
 def all_files(root: pathlib.Path = ROOT) -> list[str]:
     return git(root, "ls-files", "--cached", "--others", "--exclude-standard")
+
+
+def small_commits(root: pathlib.Path = ROOT) -> list[list[str]]:
+    """The files of code that each of them changed."""
+    log = "\n".join(git(root, "log", "--no-merges", "--no-renames", "--format=%x00", "--name-only", "HEAD", *CODE))
+    return [files for commit in log.split("\0") if 0 < len(files := commit.strip("\n").splitlines()) <= SMALL]
 
 
 def since(base: str | None, root: pathlib.Path = ROOT) -> Changes:

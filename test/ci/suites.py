@@ -6,6 +6,7 @@ import math
 import pathlib
 import re
 import sys
+from collections.abc import Sequence
 
 import parts
 from parts import ROOT, Part
@@ -104,10 +105,11 @@ def keep_durations(path: pathlib.Path, seconds: dict[str, float]) -> None:
 
 
 class Tree:
-    """Which of these files a row covers."""
+    """Which of these files a row covers: those of its paths and, of `commits`, those outside test/ that changed together with its script.
+    A fix and its test come in one commit, so whoever touches that code later gets that test, also if nobody wrote it into the table."""
 
-    def __init__(self, files: list[str], root: pathlib.Path = ROOT):
-        self.root, self.listing = root, "\n".join(sorted(set(files)))
+    def __init__(self, files: list[str], root: pathlib.Path = ROOT, commits: Sequence[list[str]] = ()):
+        self.root, self.listing, self.commits = root, "\n".join(sorted(set(files))), commits
         self.scripts = [name for name in files if name.endswith(".py") and (root / name).exists()]
         self.matching, self.imports = functools.cache(self._matching), functools.cache(self._imports)
 
@@ -130,6 +132,9 @@ class Tree:
         own = f"test/integration/test_{row.test.removeprefix('integration_')}.py"
         scripts = {name for name in (own, *row.paths) if name in self.scripts and "/test" in f"/{name}"}
         sets += [[name] for name in scripts]
+        together = [files for files in self.commits if not scripts.isdisjoint(files)]
         while more := {module for name in scripts for module in self.imports(name)} - scripts:
             scripts |= more
-        return {name: len(files) for files in sorted([*sets, list(scripts)], key=len, reverse=True) for name in files}
+        named = [(len(files), name) for files in (*sets, list(scripts)) for name in files]
+        named += [(len(files), name) for files in together for name in files if not name.startswith("test/")]
+        return {name: size for size, name in sorted(named, reverse=True)}

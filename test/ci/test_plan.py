@@ -129,6 +129,11 @@ class Choice(Scratch):
         for name in ("test/integration/test_wide.py", "test/tools/disks.py"):
             self.assertEqual(self.words(name), ["integration_wide"])
 
+    def test_a_suite_covers_the_code_that_changed_together_with_its_script(self):
+        self.tree.commits = [["package/p", "test/integration/test_wide.py", "test/other/test_else.py"], ["helm/x/two.yaml", "test/integration/case.py"]]
+        self.assertEqual(self.words("package/p"), ["integration_huge", "integration_wide"])
+        self.assertEqual(self.words("helm/x/two.yaml", "test/other/test_else.py"), ["api:kube_two"])
+
     def test_the_newest_change_is_not_outvoted(self):
         self.assertEqual(self.words("lib/a.cc", "lib/b.cc", "lib/c.cc", newest=["helm/x/two.yaml"])[0], "api:kube_two")
 
@@ -185,6 +190,14 @@ class History(Scratch):
     def test_docs_move_neither_the_window_nor_the_turn(self):
         self.commit("docs/README.md", 20)
         self.assertEqual(self.since(), (["c", "d", "docs/README.md"], ["d"], 4))
+
+    def test_only_small_commits_tell_what_belongs_together(self):
+        for count in (changes.SMALL + 1, 2):
+            for name in ("docs/a.md", *(f"{count} {n}" for n in range(count))):
+                self.write(name, str(count))
+            self.git("add", ".")
+            self.commit("a", count)
+        self.assertEqual(changes.small_commits(self.folder), [["2 0", "2 1", "a"], ["d"], ["c"], ["b"], ["a"]])
 
     def test_a_revert_counts(self):
         self.git("revert", "--no-edit", "HEAD", hour=8)
