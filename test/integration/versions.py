@@ -88,22 +88,24 @@ that stand for them in CI; none: the standard tests have one version, and that i
         self.columns = (clusters, parts, data)
 
 
-REDIS_DATA = ("redis_backup", "redis_backup_contents", "redis_backup_fields", "source_redis", "redis_upgrade")
+REDIS_DATA = ("redis_backup", *(f"redis_backup_{name}" for name in ("contents", "faults", "fields", "in_place", "loading", "verbs")), "source_redis",
+              "redis_upgrade")
 UPGRADE_TARGET = "18"  # the suite upgrade_versions takes each older PostgreSQL to this one, so it counts for no other
 # Versions that are supported, whether or not anybody has them ready-made: those that cannot be had are named as such.
 SERVERS = {
     "postgresql": Server("postgresql", ("13", "14", "15", "16", "17", "18", "19"), postgresql,
                          ("faults", "admin", "durability", "dashboards_postgresql", "alerts_postgresql"), ("engine_postgres", "metrics"),
-                         ("backup", "local_backup", "incremental", "drill", "restore_in_place", "source", "import_versions", "upgrade_versions"),
+                         ("backup", "local_backup", "incremental", "drill", "restore_in_place", "source", "source_plain", "import_versions",
+                          "upgrade_versions"),
                          ("faults", "Faults.test_kill_postmaster", "Faults.test_kill_all"), system_servers.PG_MAJOR),
     "redis": Server("redis-server", ("6.2", "7.0", "7.2", "7.4", "8.6", "8.8"), redis,
-                    ("redis", "redis_wipe", "redis_losses", "redis_modules", "dashboards_redis", "alerts_redis"),
+                    ("redis", "redis_wipe", "redis_losses", "redis_frozen", "redis_modules", "dashboards_redis", "alerts_redis"),
                     ("engine_redis", "redis_metrics", "sentinel"), REDIS_DATA, ("redis", "Redis.test_kill_server", "Redis.test_node_death"),
                     system_servers.version("redis-server")),
     "valkey": Server("valkey-server", ("7.2", "8.0", "8.1", "9.0", "9.1"), valkey, ("valkey",),
                      ("engine_redis", "redis_metrics", "sentinel"), REDIS_DATA, ("valkey", "Valkey.test_kill_server", "Valkey.test_switchovers")),
     "rabbitmq": Server("rabbitmq-server", ("3.10", "3.12", "3.13", "4.0", "4.1", "4.2", "4.3"), rabbitmq,
-                       ("rabbit_agents", "rabbit_khepri", "alerts_rabbitmq"),
+                       ("rabbit_agents", "rabbit_khepri", "rabbit_witnesses", "links_rabbitmq", "alerts_rabbitmq"),
                        ("rabbit_control", "rabbit_probe", "rabbit_definitions", "rabbit_agent", "dashboards_rabbitmq"), ("rabbit_backup", "rabbit_upgrade"),
                        ("rabbit_agents", "Agents.test_01_bootstrapped_once", "Agents.test_02_an_agents_end_stops_no_broker"),
                        system_servers.version("rabbitmq-server")),
