@@ -14,24 +14,26 @@ from target import run
 
 ROOT = Path(__file__).resolve().parents[1]
 CODENAMES = {"debian12": "bookworm", "debian13": "trixie"}  # the releases that get a package, oldest first
-LOCAL_CAS = "usr/local/share/ca-certificates"  # behind a proxy, mirrors and PyPI are trusted only with those of this machine
+LOCAL_CAS = "/usr/local/share/ca-certificates"  # behind a proxy, mirrors and PyPI are trusted only with those of this machine
+SUDO = () if os.geteuid() == 0 else ("sudo",)  # only for that system, so the files of this checkout stay the user's
 # Mounts and processes end with their namespaces, so nothing of this machine is below the root when that is deleted.
-UNSHARE = ("setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private", "--pid", "--ipc", "--kill-child", "--mount-proc")
+UNSHARE = (*SUDO, "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private", "--pid", "--ipc", "--kill-child", "--mount-proc")
+# The root is moved over /, as at boot: after a plain chroot, the kernel refuses user namespaces.
 ENTER = """mount --bind "$0" "$0"; mount -t proc proc "$0/proc"; mount -t sysfs -o ro sysfs "$0/sys"; mount --rbind /dev "$0/dev"; mount -t tmpfs shm "$0/dev/shm"
-chroot "$0" env -i -C /mainstay HOME=/root PATH=/usr/sbin:/usr/bin "$@"; exit"""
+cd "$0"; mount --move . /; chroot . env -i -C /mainstay HOME=/root PATH=/usr/sbin:/usr/bin PYTHONDONTWRITEBYTECODE=1 "$@"; exit"""
 
 
 def permitted() -> bool:
-    return os.geteuid() == 0 and subprocess.run([*UNSHARE, "true"], capture_output=True, timeout=60, check=False).returncode == 0
+    return bool(shutil.which(UNSHARE[0])) and subprocess.run([*UNSHARE, "true"], capture_output=True, timeout=300, check=False).returncode == 0
 
 
 def sources(release: str) -> list[str]:
-    """This machine's mirrors of Debian, for that release."""
+    """This machine's mirrors of Debian, for that release. A Debian that gets no package, such as testing, keeps its own suites."""
     def own() -> list[str]:
         return run("apt-get", "indextargets", "--format", "deb $(REPO_URI) $(RELEASE) main", "Origin: Debian", "Identifier: Packages").splitlines()
     if not own():
-        run("apt-get", "-q", "update", timeout=600)
-    return sorted({re.sub(r" [a-z]+(\S* main)$", rf" {CODENAMES[release]}\1", line) for line in own()})
+        run(*SUDO, "apt-get", "-q", "update", timeout=600)
+    return sorted({re.sub(r" [a-z]+(\S* main)$", rf" {CODENAMES[release]}\1", line) if release in CODENAMES else line for line in own()})
 
 
 def mirror(source: Path, to: Path, kept: tuple[str, ...] = ("build",), ignored: tuple[str, ...] = (".cache", ".git")) -> None:
@@ -82,14 +84,12 @@ class System:
 
     def bootstrap(self) -> None:
         fresh = self.root.with_name(f"{self.root.name}.new")  # an interrupted run must not leave half a system
-        if fresh.exists():
-            shutil.rmtree(fresh)
+        run(*SUDO, "rm", "-rf", "--one-file-system", fresh, timeout=600)
         fresh.parent.mkdir(parents=True, exist_ok=True)
         run(*UNSHARE, "mmdebstrap", "--variant=apt", "--mode=root", "--dpkgopt=force-unsafe-io", '--aptopt=Acquire::Retries "3"', CODENAMES[self.release],
             fresh, *sources(self.release), timeout=600)
-        shutil.copy("/etc/hosts", fresh / "etc")
-        if os.path.isdir(f"/{LOCAL_CAS}"):
-            shutil.copytree(f"/{LOCAL_CAS}", fresh / LOCAL_CAS, dirs_exist_ok=True)
+        run(*SUDO, "cp", "-RL", "--parents", *filter(os.path.exists, ("/etc/hosts", LOCAL_CAS)), fresh)
+        run(*SUDO, "install", "-d", "-o", str(os.geteuid()), fresh / self.checkout.name)
         fresh.rename(self.root)
 
     def argv(self, *command: str) -> list[str]:

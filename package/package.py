@@ -163,8 +163,8 @@ def main() -> int:
     foreign = [arch for arch in args.arch if programs.is_foreign(arch)]
     try:
         if args.others and not debian_root.permitted():
-            raise standin.CannotHere(f"a build with {' and '.join(args.others)} needs root and the permission to create namespaces; "
-                                     "run it with sudo or in a privileged container, or give --debian this machine's release")
+            raise standin.CannotHere(f"a build with {' and '.join(args.others)} needs root or sudo, and the permission to create namespaces; "
+                                     "run it as root or in a privileged container, or give --debian this machine's release")
         if foreign and (args.built or args.others) and archive.architecture() != "amd64":
             raise standin.CannotHere(f"only an amd64 machine builds for another architecture; on arm64 give --arch arm64 (this is {archive.architecture()})")
         if args.needs:

@@ -14,7 +14,7 @@ from machines import debian_root, run
 class FirstRun(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if not debian_root.permitted():
+        if debian_root.SUDO or not debian_root.permitted():
             raise unittest.SkipTest("it needs root and namespaces")
         folder = os.environ.get("MAINSTAY_DEBIAN_ROOT") or cls.enterClassContext(tempfile.TemporaryDirectory(dir="/var/tmp")) + "/root"
         cls.system = debian_root.System(pathlib.Path(folder).resolve(), "debian13")

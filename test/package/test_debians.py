@@ -16,7 +16,7 @@ OUT = IMAGE = None
 
 def setUpModule():
     global OUT, IMAGE
-    if not debian_root.permitted():
+    if debian_root.SUDO or not debian_root.permitted():
         print("another Debian needs root and namespaces")
         sys.exit(3)
     OUT = package("--debian", "12,13", "--arch", NATIVE, "--only", "image,cli,deb,library,sbom")
