@@ -4,7 +4,6 @@ import contextlib
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import tempfile
 import time
@@ -175,11 +174,10 @@ class BeforeThePrimaryCloses(RecordingCase):
 
     def limited(self, volume=None):
         """Two copies of 26 MB fit into its container."""
+        folder = volume and self.enterContext(tempfile.TemporaryDirectory(dir=volume))  # first, so that it is deleted after the cluster's end
         c = self.cluster(1, parameters={"rdbcompression": "no"})
         c.memory_limit = "128MB"
-        if volume:
-            folder = tempfile.mkdtemp(dir=volume)
-            self.addCleanup(shutil.rmtree, folder)
+        if folder:
             c.own(folder)
             c.members[0].data_dir = f"{folder}/data"
         c.start().ready()
