@@ -91,7 +91,7 @@ PARTS = {part.name: part for part in (
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18")), needs=()),
     Part("deb", "the Debian package: lintian, and its units on fresh machines", 3600, (ctest("release", "-L", labels("deb"), jobs=1),),
          ((DEV, "setup", "--deb"), build("release", *AGENT), (DEV, "kube", "build", "--fetch", *API_PROGRAMS)), needs=()),
-    Part("debian13", "the demo's tour on a fresh Debian 13, with no new warning of its compiler", 3000, kind("debian13"), ((DEV, "setup", "--deb"),)),
+    Part("debian13", "the README's two commands on a fresh Debian 13, with no new warning of its compiler", 6600, kind("debian13"), ((DEV, "setup", "--deb"),)),
     Part("long", "all the other suites on real servers", 4 * 3600, kind("long"), BROWSER),
 )}
 STANDARD = ("format", "build", "unit", "tidy", "servers", "helm")

@@ -193,7 +193,7 @@ class History(Scratch):
 
     def test_only_small_commits_tell_what_belongs_together(self):
         for count in (changes.SMALL + 1, 2):
-            for name in ("docs/a.md", *(f"{count} {n}" for n in range(count))):
+            for name in ("NOTES.md", *(f"{count} {n}" for n in range(count))):
                 self.write(name, str(count))
             self.git("add", ".")
             self.commit("a", count)

@@ -7,6 +7,7 @@ import time
 import unittest
 
 import procs
+import system_servers
 from redis_harness import server_version
 from redis_servers import Server, Wire, encode, free_port, wait
 from scrape import get, promtool, read
@@ -25,10 +26,12 @@ MOVES = re.compile(
 
 
 def deviations(heading="| family | differs | why |"):
-    """The list that docs/REDIS_METRICS.md has: [(pattern, what)]."""
+    """The list that docs/REDIS_METRICS.md has: [(pattern, what)], without those that it calls gone in this system's exporter."""
     with open(os.path.join(ROOT, "docs", "REDIS_METRICS.md"), encoding="utf-8") as f:
         part = f.read().split(heading)[1].split("\n\n")[0]
-    return [(m[1], m[2]) for m in re.finditer(r"^\| `([^`]+)` \| (\w+) \|", part, re.M)]
+    minor = int(system_servers.version("prometheus-redis-exporter").partition(".")[2])
+    rows = re.finditer(r"^\| `([^`]+)` \| (\w+) \|(?:.* as in the exporter after 1\.(\d+))?", part, re.M)
+    return [(m[1], m[2]) for m in rows if not m[3] or minor <= int(m[3])]
 
 
 class Tool:
@@ -107,7 +110,7 @@ class RedisMetrics(unittest.TestCase):
         get(exporter.url)
         before = tool.scrape()
         theirs = read(get(exporter.url).text)
-        after = tool.scrape()
+        after = self.tool(server.socket).scrape()  # the first tool keeps its histograms for a minute
         self.assertEqual(theirs["redis_up"].value(), 1)
         allowed, used, wrong = deviations() + deviations("| family of newer servers | differs | why |"), set(), []
 
@@ -130,7 +133,7 @@ class RedisMetrics(unittest.TestCase):
                 continue
             for key, value in f.samples.items():
                 self.compare_sample(name, key, value, ours[name], after[name], permitted, wrong)
-        self.assertEqual(wrong, [])
+        self.assertFalse(wrong, "\n".join(wrong))
         return used, theirs, after
 
     @staticmethod
