@@ -1,6 +1,7 @@
 """What git says has changed, and whose turn it is. Neither depends on the clock, so a commit always gets the same answer."""
 import dataclasses
 import pathlib
+import re
 import subprocess
 
 from parts import ROOT, Unknown
@@ -17,10 +18,12 @@ class Changes:
     newest: set[str]  # those of the uncommitted code, or else of the newest commit of code
     turn: int
     about: str
+    commits: list[list[str]] = dataclasses.field(default_factory=list)  # the files of each small commit
+    origins: dict[str, set[str]] = dataclasses.field(default_factory=dict)  # for each of `newest`, the files of those that wrote its changed lines
 
 
 def git(root: pathlib.Path, *words: str) -> list[str]:
-    done = subprocess.run(["git", "-c", "core.quotePath=false", *words], cwd=root, capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(["git", "-c", "core.quotePath=false", *words], cwd=root, capture_output=True, text=True, errors="replace", timeout=60, check=False)
     if done.returncode:
         raise Unknown(f"git cannot tell what changed ({done.stderr.strip()}); fetch more of the history, name another base, or run --turn N")
     return [line for line in done.stdout.splitlines() if line]
@@ -30,10 +33,18 @@ def all_files(root: pathlib.Path = ROOT) -> list[str]:
     return git(root, "ls-files", "--cached", "--others", "--exclude-standard")
 
 
-def small_commits(root: pathlib.Path = ROOT) -> list[list[str]]:
+def small_commits(root: pathlib.Path) -> dict[str, list[str]]:
     """The files of code that each of them changed."""
-    log = "\n".join(git(root, "log", "--no-merges", "--no-renames", "--format=%x00", "--name-only", "HEAD", *CODE))
-    return [files for commit in log.split("\0") if 0 < len(files := commit.strip("\n").splitlines()) <= SMALL]
+    log = "\n".join(git(root, "log", "--no-merges", "--no-renames", "--format=%x00%H", "--name-only", "HEAD", *CODE))
+    return {commit: files for commit, *files in map(str.splitlines, log.split("\0")[1:]) if len(files) <= SMALL}
+
+
+def blame(root: pathlib.Path, name: str, commit: str | None) -> set[str]:
+    """The commits that had written the lines which this commit (None: uncommitted work) changes, or the line above those that it adds."""
+    diff = git(root, *(("show", "--format=", "--diff-merges=first-parent", commit) if commit else ("diff", "HEAD")), "-U0", "--no-color", "--no-renames", "--", name)
+    hunks = [found for line in diff if (found := re.match(r"@@ -([1-9]\d*)(?:,(\d+))?", line))]
+    ranges = [f"-L{hunk[1]},+{max(1, int(hunk[2] or 1))}" for hunk in hunks]
+    return {line.split()[0] for line in git(root, "blame", "-ls", "--root", *ranges, f"{commit}^" if commit else "HEAD", "--", name)} if ranges else set()
 
 
 def since(base: str | None, root: pathlib.Path = ROOT) -> Changes:
@@ -56,5 +67,9 @@ def since(base: str | None, root: pathlib.Path = ROOT) -> Changes:
     if set(cut) & set(commits):
         about += "; this clone is shallow, so the changes of its oldest commit and of earlier ones are unknown"
     changed = files(commits) | uncommitted()
+    small, edited = small_commits(root), uncommitted(*CODE)
+    newest = edited or files(code[:1], *CODE) & changed
+    origins = {name: {other for commit in blame(root, name, None if edited else code[0]) for other in small.get(commit, ())}
+               for name in (newest if len(newest) <= SMALL else ())}
     # A shallow clone cannot count its commits: there the hash decides.
-    return Changes(changed, uncommitted(*CODE) or files(code[:1], *CODE) & changed, int(code[0][:7], 16) if shallow else len(code), about)
+    return Changes(changed, newest, int(code[0][:7], 16) if shallow else len(code), about, list(small.values()), origins)

@@ -7,6 +7,7 @@ from changes import Changes
 from suites import Row, Table, Tree
 
 CI_MINUTES = 30
+SAME_LINES = 4
 
 
 def by_turns(rows: list[Row], turn: int) -> list[Row]:
@@ -18,13 +19,16 @@ def by_turns(rows: list[Row], turn: int) -> list[Row]:
 def of_changes(rows: list[Row], tree: Tree, changes: Changes) -> dict[Row, str]:
     """The rows that cover a changed file, in order, each with the file that speaks most for it.
 
-    A file has one vote, which its rows share: one that names it among n files gets 1/n as much as one that names it alone. The newest change
-    has at least as many votes as all earlier ones, which an earlier run may have seen. A tie goes to the row that covers less, and then by turns."""
+    A file has one vote, which its rows share: one that names it among n files gets 1/n as much as one that names it alone, and one whose
+    test came with the very lines that changed gets SAME_LINES times as much. The newest change has at least as many votes as all earlier ones,
+    which an earlier run may have seen. A tie goes to the row that covers less, and then by turns."""
     covered = {row: tree.covered(row) for row in by_turns(rows, changes.turn)}
     votes: dict[Row, dict[str, float]] = {row: {} for row in covered}
     for name in sorted(changes.files):
         weight = max(1, len(changes.files - changes.newest) / len(changes.newest)) if name in changes.newest else 1
         shares = {row: 1 / files[name] for row, files in covered.items() if name in files}
+        if origins := changes.origins.get(name):
+            shares |= {row: SAME_LINES for row in shares if origins & tree.tests(row)}
         total = sum(share for row, share in shares.items() if not row.repeats)
         for row, share in shares.items():
             votes[row][name] = weight * share / total

@@ -166,7 +166,7 @@ def long_suites(o: argparse.Namespace) -> plan.Plan:
     if o.changed is not None or turn is None:
         found = changes.since(o.changed or os.environ.get("MAINSTAY_BASE"))
         say(f"files that changed: {len(found.files)}, {found.about}")
-        wanted = plan.of_changes(table.rows, suites.Tree([*changes.all_files(), *found.files], commits=changes.small_commits()), found)
+        wanted = plan.of_changes(table.rows, suites.Tree([*changes.all_files(), *found.files], commits=found.commits), found)
         if o.ci and turn is None:
             turn = found.turn
     return plan.make(table, wanted, turn, plan.CI_MINUTES if o.minutes is None and turn is not None else o.minutes)

@@ -105,7 +105,7 @@ def keep_durations(path: pathlib.Path, seconds: dict[str, float]) -> None:
 
 
 class Tree:
-    """Which of these files a row covers: those of its paths and, of `commits`, those outside test/ that changed together with its script.
+    """Which of these files a row covers: those of its paths and, of `commits`, those outside test/ that changed together with its tests.
     A fix and its test come in one commit, so whoever touches that code later gets that test, also if nobody wrote it into the table."""
 
     def __init__(self, files: list[str], root: pathlib.Path = ROOT, commits: Sequence[list[str]] = ()):
@@ -126,13 +126,20 @@ class Tree:
                 out |= {beside} if beside in self.scripts else {name for name in self.scripts if name.endswith(ending)}
         return out
 
+    def own_scripts(self, row: Row) -> set[str]:
+        own = f"test/integration/test_{row.test.removeprefix('integration_')}.py"
+        return {name for name in (own, *row.paths) if name in self.scripts and "/test" in f"/{name}"}
+
+    def tests(self, row: Row) -> set[str]:
+        """The files that have its cases."""
+        return self.own_scripts(row) | {name for path in row.paths for name in self.matching(path) if re.search(r"/test_\w+\.py|_test\.cc", name)}
+
     def covered(self, row: Row) -> dict[str, int]:
         """For each file, the size of the smallest set in which the row names it."""
         sets = [self.matching(path) for path in row.paths]
-        own = f"test/integration/test_{row.test.removeprefix('integration_')}.py"
-        scripts = {name for name in (own, *row.paths) if name in self.scripts and "/test" in f"/{name}"}
+        scripts, tests = self.own_scripts(row), self.tests(row)
         sets += [[name] for name in scripts]
-        together = [files for files in self.commits if not scripts.isdisjoint(files)]
+        together = [files for files in self.commits if not tests.isdisjoint(files)]
         while more := {module for name in scripts for module in self.imports(name)} - scripts:
             scripts |= more
         named = [(len(files), name) for files in (*sets, list(scripts)) for name in files]

@@ -134,6 +134,10 @@ class Choice(Scratch):
         self.assertEqual(self.words("package/p"), ["integration_huge", "integration_wide"])
         self.assertEqual(self.words("helm/x/two.yaml", "test/other/test_else.py"), ["api:kube_two"])
 
+    def test_the_suite_that_came_with_the_changed_lines_is_first(self):
+        found = changes.Changes({"lib/a.cc"}, {"lib/a.cc"}, 0, "", origins={"lib/a.cc": {"lib/a.cc", "test/integration/test_wide.py"}})
+        self.assertEqual(next(iter(plan.of_changes(self.table.rows, self.tree, found))).word, "integration_wide")
+
     def test_the_newest_change_is_not_outvoted(self):
         self.assertEqual(self.words("lib/a.cc", "lib/b.cc", "lib/c.cc", newest=["helm/x/two.yaml"])[0], "api:kube_two")
 
@@ -197,7 +201,19 @@ class History(Scratch):
                 self.write(name, str(count))
             self.git("add", ".")
             self.commit("a", count)
-        self.assertEqual(changes.small_commits(self.folder), [["2 0", "2 1", "a"], ["d"], ["c"], ["b"], ["a"]])
+        self.assertEqual(changes.since(None, self.folder).commits, [["2 0", "2 1", "a"], ["d"], ["c"], ["b"], ["a"]])
+
+    def test_changed_lines_lead_to_the_commits_that_wrote_them(self):
+        for test, text in (("first", "1\n2\n3\n"), ("second", "1\n2\nthree\n4\n")):
+            self.write("code", text)
+            self.git("add", "code")
+            self.commit(test, 7)
+        for text, test in (("one\n2\nthree\n4\n", "first"), ("1\n2\nthree\n4\n5\n", "second"), ("1\n2\n3\n", "second")):
+            self.write("code", text)
+            self.assertEqual(changes.since(None, self.folder).origins, {"code": {"code", test}})
+        self.git("add", "code")
+        self.commit("new", 8)
+        self.assertEqual(changes.since(None, self.folder).origins, {"code": {"code", "second"}, "new": set()})
 
     def test_a_revert_counts(self):
         self.git("revert", "--no-edit", "HEAD", hour=8)
