@@ -1,6 +1,7 @@
 // The entry point of `mainstay`: connects the terminal and environment to the command line (agent/ctl). The
 // agent and the coordinator are two of its verbs.
 #include <openssl/crypto.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <iostream>
@@ -55,6 +56,16 @@ int RunAgent(const agent::LoadedConfig& loaded, const agent::ConfigSource& sourc
   return agent::kExitCannotStart;  // not reached
 }
 
+// A full disk must not leave half a file behind exit code 0. A reader such as `head` may close a pipe early.
+int FlushOutput(int code) {
+  if (std::cout.flush()) return code;
+  struct stat out = {};
+  if (fstat(STDOUT_FILENO, &out) != 0 || S_ISFIFO(out.st_mode) || S_ISSOCK(out.st_mode)) return code;
+  std::cerr
+      << "mainstay: the command has run, but its output is incomplete; check the free space where it goes\n";
+  return code == mainstay::ctl::kExitOk ? mainstay::ctl::kExitFailed : code;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -94,7 +105,5 @@ int main(int argc, char** argv) {
   program.run_pool = mainstay::pool::Run;
   program.run_backup = mainstay::ctl::RunBackupVerb;
   program.run_source = mainstay::ctl::RunSourceVerb;
-  const int code = mainstay::ctl::Main({argv + 1, argv + argc}, program);
-  std::cout.flush();
-  return code;
+  return FlushOutput(mainstay::ctl::Main({argv + 1, argv + argc}, program));
 }

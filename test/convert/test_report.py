@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The report names every field and no password; files are taken as people keep them; bad ones get an error."""
 import json
+import os
 import re
 import subprocess
 import unittest
@@ -65,6 +66,14 @@ class Report(unittest.TestCase):
 
 
 class Files(unittest.TestCase):
+    def test_a_full_disk_fails_and_a_closed_pipe_does_not(self):
+        reader, writer = os.pipe()
+        os.close(reader)
+        for target, code in (("/dev/full", 1), (writer, 0)):
+            with open(target, "wb") as out:
+                done = subprocess.run([PROGRAM, "convert", "-f", "-"], input=BROKER, stdout=out, stderr=subprocess.PIPE, text=True, timeout=60)
+            self.assertEqual((done.returncode, "its output is incomplete" in done.stderr), (code, code == 1), done.stderr)
+
     def test_the_same_cluster_in_other_forms(self):
         expected = convert(BROKER).values
         plain = {"apiVersion": "rabbitmq.com/v1beta1", "kind": "RabbitmqCluster", "metadata": {"name": "db"},
