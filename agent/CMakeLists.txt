@@ -41,7 +41,7 @@ endif()
 # What runs all the time lies side by side, so that less is resident (bench/hot_functions.py). mold cannot order functions.
 find_program(MAINSTAY_GOLD ld.gold)
 mark_as_advanced(MAINSTAY_GOLD)
-if(MAINSTAY_STATIC AND MAINSTAY_GOLD AND NOT MAINSTAY_QUICK)
+if(MAINSTAY_STATIC AND MAINSTAY_GOLD AND NOT MAINSTAY_QUICK AND NOT MAINSTAY_SANITIZE)
   # A quarter of the symbols have other names with the compiler and the libraries of Debian 13.
   if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 14)
     set(hot ${CMAKE_CURRENT_SOURCE_DIR}/hot_functions.txt)
