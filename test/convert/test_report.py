@@ -71,7 +71,8 @@ class Files(unittest.TestCase):
         os.close(reader)
         for target, code in (("/dev/full", 1), (writer, 0)):
             with open(target, "wb") as out:
-                done = subprocess.run([PROGRAM, "convert", "-f", "-"], input=BROKER, stdout=out, stderr=subprocess.PIPE, text=True, timeout=60)
+                done = subprocess.run([PROGRAM, "convert", "-f", "-"], input=BROKER, stdout=out, stderr=subprocess.PIPE, text=True, timeout=60,
+                                      restore_signals=False)  # SIGPIPE stays ignored, as under systemd
             self.assertEqual((done.returncode, "its output is incomplete" in done.stderr), (code, code == 1), done.stderr)
 
     def test_the_same_cluster_in_other_forms(self):
