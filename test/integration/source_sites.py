@@ -266,6 +266,9 @@ class TwoSites:
             self.east.wait(f"{m.name} knows its source", lambda m=m: (m.status() or {}).get("source", {}).get("address"), 60)
         self.east.wait_ready()
         self.east.wait("the primary is announced", self.east.holder, 60)
+        # An agent that starts slowly causes a failover, after which members of both sites may rewind.
+        self.west.wait("one timeline", lambda: len({(m.status() or {}).get("database", {}).get("timeline") for m in self.members}) == 1, 90, 0.2)
+        self.west.wait_following()
         return self
 
     @property
