@@ -58,12 +58,12 @@ int RunAgent(const agent::LoadedConfig& loaded, const agent::ConfigSource& sourc
 
 // A full disk must not leave half a file behind exit code 0. A reader such as `head` may close a pipe early.
 int FlushOutput(int code) {
-  if (std::cout.flush()) return code;
+  if (std::cout.flush() || code != mainstay::ctl::kExitOk) return code;
   struct stat out = {};
   if (fstat(STDOUT_FILENO, &out) != 0 || S_ISFIFO(out.st_mode) || S_ISSOCK(out.st_mode)) return code;
   std::cerr
       << "mainstay: the command has run, but its output is incomplete; check the free space where it goes\n";
-  return code == mainstay::ctl::kExitOk ? mainstay::ctl::kExitFailed : code;
+  return mainstay::ctl::kExitFailed;
 }
 
 }  // namespace

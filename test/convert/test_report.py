@@ -67,11 +67,12 @@ class Report(unittest.TestCase):
 
 class Files(unittest.TestCase):
     def test_a_full_disk_fails_and_a_closed_pipe_does_not(self):
+        """`completion` stands for the commands that do not check their output themselves."""
         reader, writer = os.pipe()
         os.close(reader)
         for target, code in (("/dev/full", 1), (writer, 0)):
             with open(target, "wb") as out:
-                done = subprocess.run([PROGRAM, "convert", "-f", "-"], input=BROKER, stdout=out, stderr=subprocess.PIPE, text=True, timeout=60,
+                done = subprocess.run([PROGRAM, "completion", "bash"], stdout=out, stderr=subprocess.PIPE, text=True, timeout=60,
                                       restore_signals=False)  # SIGPIPE stays ignored, as under systemd
             self.assertEqual((done.returncode, "its output is incomplete" in done.stderr), (code, code == 1), done.stderr)
 
