@@ -66,8 +66,8 @@ class RedisMember(Member):
         for pid in procs.tree(self.shim.pid):
             try:
                 with open(f"/proc/{pid}/comm") as f, open(f"/proc/{pid}/cmdline", "rb") as title:
-                    # A restore loads its data in a second one, which has no port.
-                    if f.read().strip() in PROGRAMS.values() and not re.search(rb"\.load\b", title.read()):
+                    # Others check the settings, or load the data of a restore. One that is ending has no title.
+                    if f.read().strip() in PROGRAMS.values() and not re.search(rb"--mainstay-check|\.load\b|^$", title.read()):
                         return pid
             except OSError:
                 continue
