@@ -44,7 +44,7 @@ def blame(root: pathlib.Path, name: str, commit: str | None) -> set[str]:
     diff = git(root, *(("show", "--format=", "--diff-merges=first-parent", commit) if commit else ("diff", "HEAD")), "-U0", "--no-color", "--no-renames", "--", name)
     hunks = [found for line in diff if (found := re.match(r"@@ -([1-9]\d*)(?:,(\d+))?", line))]
     ranges = [f"-L{hunk[1]},+{max(1, int(hunk[2] or 1))}" for hunk in hunks]
-    return {line.split()[0] for line in git(root, "blame", "-ls", "--root", *ranges, f"{commit}^" if commit else "HEAD", "--", name)} if ranges else set()
+    return {line[:40] for line in git(root, "blame", "-ls", "--root", *ranges, f"{commit}^" if commit else "HEAD", "--", name)} if ranges else set()
 
 
 def since(base: str | None, root: pathlib.Path = ROOT) -> Changes:
