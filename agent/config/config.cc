@@ -10,6 +10,7 @@
 #include "absl/strings/str_split.h"
 #include "agent/config/check.h"
 #include "agent/config/config_warnings.h"
+#include "agent/config/postgres_bin_dir.h"
 #include "agent/config/schema.h"
 #include "agent/config/section.h"
 #include "agent/config/shared.h"
@@ -165,6 +166,8 @@ LoadedConfig Load(const absl::StatusOr<std::string>* text, const std::string& na
     trace.problems.push_back({0, name, "", "", "the file is empty", "write its settings again"});
   }
   out.config = ConvertConfig(message);
+  if (trace.origin["postgresql.bin_dir"] == "default")
+    out.config.postgresql.bin_dir = FindPostgresBinDir(out.config.postgresql.bin_dir);
   for (std::string& doubt : ConfigWarnings(out.config)) out.warnings.push_back(std::move(doubt));
   const std::string timing = unread ? "" : election::CheckTiming(out.config.settings);
   for (absl::string_view line : absl::StrSplit(timing, '\n', absl::SkipEmpty())) {
