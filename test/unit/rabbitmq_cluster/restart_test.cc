@@ -83,6 +83,18 @@ TEST(Token, ASmallClusterDoesNotWaitForAQuorumThatItCannotKeep) {
   EXPECT_STREQ(two.Next().row, "token.wait");
 }
 
+TEST(Token, TheGrantSaysThatAllIsWellOnlyIfItIs) {
+  ACluster c;
+  c["n2"].request_id = "w";
+  EXPECT_EQ(c.Next().sentence, "n2 may restart: all brokers run and no replicated queue depends on it");
+  c["n2"].broker = Broker::kStarting;
+  EXPECT_EQ(c.Next().sentence, "n2 may restart: its broker does not serve clients now");
+  ACluster two(2);
+  two["n2"].request_id = "w";
+  EXPECT_EQ(two.Next().sentence,
+            "n2 may restart: with fewer than 3 members, queues are unavailable until it is back");
+}
+
 TEST(Token, NotWhileAReplicaCatchesUp) {
   ACluster c;
   c["n2"].request_id = "w";

@@ -59,9 +59,11 @@ std::vector<const MemberFacts*> Waiting(const PlanContext& c) {
 
 // Describes the queues that its restart makes unavailable; waiting would not help them.
 std::string DescribeUnavailableQueues(const PlanContext& c, const MemberFacts& f) {
+  if (!c.Ready(*c.m.Find(f.name))) return "its broker does not serve clients now";
+  if (c.m.members.size() < kFewestForQuorum)
+    return "with fewer than 3 members, queues are unavailable until it is back";
   const std::vector<std::string> down = c.DownWith(f.node);
-  if (down.empty() || c.m.members.size() < kFewestForQuorum)
-    return "all brokers run and no queue depends on it";
+  if (down.empty()) return "all brokers run and no replicated queue depends on it";
   return absl::StrCat(Listed(down), " will be unavailable until it is back (fewer than 3 replicas)");
 }
 
