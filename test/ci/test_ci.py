@@ -20,7 +20,7 @@ sys.path.append(str(parts.ROOT / "test" / "tidy"))
 import clang_tidy
 
 SUITE = """
-import time, unittest
+import os, time, unittest
 class Some(unittest.TestCase):
     def test_runs(self): pass
     @unittest.skip("no browser")
@@ -34,6 +34,8 @@ class Refusing(unittest.TestCase):
     def test_a(self): pass
 class Misspelt(unittest.TestCase):
     def tset_a(self): pass
+class Aborting(unittest.TestCase):
+    def test_a(self): os.abort()
 class Hanging(unittest.TestCase):
     def test_a(self): time.sleep(600)
 unittest.main()
@@ -86,6 +88,12 @@ class Runner(Scratch):
         status, out = self.through_ctest("Some", "Misspelt")
         self.assertEqual(status, 1)
         self.assertIn("Misspelt (it has no case)", out)
+
+    def test_a_suite_that_aborts_is_counted_and_named(self):
+        status, out = self.through_ctest("Some", "Aborting")
+        self.assertEqual(status, 1)
+        self.assertIn("1 passed, 1 failed, 0 skipped", out)
+        self.assertIn("\n  Aborting (Subprocess aborted", out)
 
     def test_cases_that_googletest_was_told_to_leave_out(self):
         output = "Note: Google Test filter = A.*\n[ DISABLED ] A.DISABLED_Not\n[  PASSED  ] 1 test.\n\n  YOU HAVE 2 DISABLED TESTS\n"
