@@ -228,11 +228,7 @@ class Login(CheckCase):
 
 class Server(CheckCase):
     def test_another_major(self):
-        try:
-            other = versions.fetch("postgresql", "17" if MAJOR == 18 else "18")
-        except versions.NotHere as why:
-            self.skipTest(str(why))
-        self.begin(bin_dir=f"{other}/bin")
+        self.begin(bin_dir=versions.bin_dir("postgresql", "17" if MAJOR == 18 else "18"))
         found = self.expect("problem", f"runs PostgreSQL 1[78] and this member {MAJOR}")
         self.assertRegex(found["not checked"][0], "locales")
 

@@ -11,14 +11,7 @@ from redis_harness import server_version
 from redis_load import APP, PASSWORD, Resp
 from source_redis import VALKEY, PlainRedis, RedisSite, RedisSourceCase, Sentinel, copies
 from source_sites import Link
-from versions import NotHere, fetch
-
-
-def redis_bin(version):
-    try:
-        return f"{fetch('redis-server', version)}/bin"
-    except NotHere as why:
-        raise unittest.SkipTest(f"Redis {version}: {why}")
+from versions import bin_dir
 
 
 class Beginning(RedisSourceCase):
@@ -97,7 +90,7 @@ class Beginning(RedisSourceCase):
     @unittest.skipUnless(VALKEY or server_version() < [8], "needs Valkey or a Redis before 8")
     def test_a_newer_source_is_refused(self):
         site = self.closing(RedisSite())
-        old = PlainRedis(site, bin_dir=redis_bin("8.8")).start()
+        old = PlainRedis(site, bin_dir=bin_dir("redis-server", "8.8")).start()
         site.set_source(old.address)
         old.prepare()
         site.start().wait_said("here cannot read the data of Redis 8.8")
@@ -188,7 +181,7 @@ class Following(RedisSourceCase):
         old.admin("SET", "after", "the save")
         site.wait_key("after", "the save")
         old.kill()
-        old.bin_dir = redis_bin("8.8")
+        old.bin_dir = bin_dir("redis-server", "8.8")
         old.start()
         site.wait_said("here cannot read the data of Redis 8.8")
         site.wait_key("before", "the move")
@@ -304,7 +297,7 @@ class Promotion(RedisSourceCase):
 
     def test_in_from_the_oldest_version_with_more_data_than_the_sockets_hold(self):
         site = self.closing(RedisSite(tls=True))
-        old = PlainRedis(site, "old", "repl-diskless-sync yes", "rdbcompression no", bin_dir=redis_bin("6.2"), tls=True).start()
+        old = PlainRedis(site, "old", "repl-diskless-sync yes", "rdbcompression no", bin_dir=bin_dir("redis-server", "6.2"), tls=True).start()
         site.set_source(old.address)
         old.prepare().ask("EVAL", "for i = 1, 64 do redis.call('SETRANGE', 'large' .. i, 1000000, 'x') end", 0, timeout=30)
         load = self.writes_to(old, *site.members)

@@ -31,10 +31,7 @@ def bin_dir(major):
     """Also Debian's version comes from conda-forge: a later minor release may write what the newest major's cannot read yet."""
     server = copy.copy(versions.SERVERS["postgresql"])
     server.debian = None
-    try:
-        return f"{versions.fetch(server, major)}/bin"
-    except versions.NotHere as why:
-        raise unittest.SkipTest(f"PostgreSQL {major}: {why}")
+    return versions.bin_dir(server, major)
 
 
 class LoadOfMajors(Load):

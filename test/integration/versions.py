@@ -18,6 +18,7 @@ import shutil
 import subprocess
 import sys
 import time
+import unittest
 
 import conda
 import debs
@@ -175,6 +176,15 @@ def fetch(server, version, seconds=900):
         shutil.rmtree(at, ignore_errors=True)
         raise NotHere("no package" if re.search(r"not found|does not exist|nothing provides|No candidates|^conda-forge: *$", problem) else problem)
     return at
+
+
+def bin_dir(server, version):
+    """For a test that needs a second version of PostgreSQL or Redis: the folder of its programs. Skips the test if there is none."""
+    try:
+        at = fetch(server, version)
+    except NotHere as why:
+        raise unittest.SkipTest(f"{getattr(server, 'package', server)} {version}: {why}") from None
+    return f"{at}/bin" if at else f"/usr/lib/postgresql/{version}/bin" if server == "postgresql" else "/usr/bin"
 
 
 def full_version(server, at):

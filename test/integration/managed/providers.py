@@ -50,11 +50,7 @@ def programs(version):
     """The folder with those of that version, which must not be newer than the cluster's."""
     if cluster_version() < version:
         raise unittest.SkipTest(f"the cluster needs PostgreSQL {version} or later")
-    try:
-        at = versions.fetch("postgresql", str(version))
-    except versions.NotHere as reason:
-        raise unittest.SkipTest(f"no PostgreSQL {version}: {reason}") from None
-    return os.path.join(at, "bin") if at else f"/usr/lib/postgresql/{version}/bin"
+    return versions.bin_dir("postgresql", str(version))
 
 
 class ManagedServer(PlainServer):
