@@ -164,7 +164,7 @@ class Losses(SeenCase):
             c.wait("it gives up", lambda: p.info().get("role") != "master", BOUND, 0.05)
             # Paused before it has cancelled the shim's deadline, the agent would leave the server to be killed later.
             p.told(BOUND, lambda e: e.get("action") in ("role.kill", "role.demote") and e.get("stage") in ("completed", "failed"))
-            p.freeze_agent()
+            p.agent.pause_without_flock(away)
         finally:
             os.rename(away, c.lock_dir)
             for m in others:
