@@ -148,6 +148,13 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
   engine::redis::SettingsGuard guard("", settings);
   engine::redis::ServerVersion server;
   Scratch scratch;
+  const engine::redis::ConfParser parse = [&](const std::string& text) {
+    const std::string path = scratch.Write("redis.conf", text);
+    bool ok = false;
+    // Redis exits at this unknown directive, or at an earlier invalid line, so it never starts serving.
+    return engine::redis::ReadConfParseError(
+        path.empty() ? "" : RunForStderr({program, path, "--mainstay-check"}, &ok));
+  };
   for (size_t round = 0; round <= config.parameters.size() && access(program.c_str(), X_OK) == 0; ++round) {
     std::vector<std::string> names;
     std::string text;
@@ -156,16 +163,12 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
       names.insert(names.end(), static_cast<size_t>(std::count(lines.begin(), lines.end(), '\n')), name);
       text += lines;
     }
-    const std::string path = scratch.Write("redis.conf", text);
-    if (path.empty()) break;
-    bool ok = false;
-    // Redis exits at this unknown directive, or at an earlier invalid line, so it never starts serving.
-    const auto trial =
-        engine::redis::ReadConfParseError(RunForStderr({program, path, "--mainstay-check"}, &ok));
+    const auto trial = parse(text);
     if (trial.has_value()) server = trial->server;
     if (!trial.has_value() || static_cast<size_t>(trial->line) > names.size()) break;
     guard.Refuse(names[static_cast<size_t>(trial->line) - 1], trial->words);
   }
+  guard.RefuseUnknownNames(server, /*start_failed=*/false, parse);
   out = guard.Problems();
   for (std::string& harmful : guard.Harmful()) out.push_back(std::move(harmful));
   const auto alone = [&](const engine::redis::AclUsers& users, bool have_file) {

@@ -124,7 +124,8 @@ class Inputs(unittest.TestCase):
         self.configure()
         primary = self.restart_all()
         self.assertEqual(primary.superuser("SHOW shared_preload_libraries"), "ms_gone")
-        self.assertEqual(primary.ctl("status", "--check=all", check=False).returncode, 0, self.told())
+        # The primary sees a standby streaming a probe before that standby's own agent does.
+        c.wait("status --check=all passes", lambda: primary.ctl("status", "--check=all", check=False).returncode == 0, BOUND)
         os.unlink(os.path.join(libraries, "ms_gone.so"))
         c.wait("the library is missed", lambda: "there is no ms_gone" in self.told(), BOUND)
         primary.superuser("SELECT pg_create_physical_replication_slot('mine', true)")
@@ -260,6 +261,22 @@ class RedisInputs(unittest.TestCase):
             return True
         except RespError:
             return False
+
+    def test_a_misspelt_name_costs_no_other_parameter(self):
+        """Redis 8's parser accepts any name, since it may be a module's."""
+        c, typo = self.c, "redis.parameters.slowlog-max-length = '5' is refused"
+        self.configure({"slowlog-max-length": "5", "databases": "20", "lua-replicate-commands": "yes"}, self.users)
+        checked = subprocess.run([os.path.join(c.bin, "mainstay"), "config", "check", "--config", c.members[0].config_file,
+                                  "--set", f"redis.bin_dir={c.redis_bin}"], capture_output=True, text=True, timeout=60, check=False)
+        self.assertEqual((checked.returncode, checked.stderr.count("is refused")), (2, 1), checked.stderr)
+        self.assertIn(typo, checked.stderr)
+        c.wait("the reload refuses it", lambda: typo in self.told(), BOUND)
+        for m in c.members:
+            m.kill_all()
+        for m in c.members:
+            m.start()
+        self.assertEqual(c.wait_ready(BOUND * 2).ask("SELECT", "19"), "OK")
+        c.wait("the start refuses only it", lambda: self.told().count(typo) == self.told().count("redis.parameters") == 3, BOUND)
 
     def test_settings_and_users_that_the_server_refuses(self):
         c = self.c

@@ -55,24 +55,34 @@ std::vector<std::pair<std::string, std::string>> InSafeOrder(const Parameters& p
 }  // namespace
 
 // Runs the server's parser on a trial redis.conf; the process exits before it opens anything. Costs about
-// 20 ms, and as much again for each refused line.
-absl::Status ServerSettings::Validate(MonoTime deadline) {
+// 20 ms. nullopt: an older shim lacks this tool; the server then reports bad settings when it starts.
+absl::StatusOr<std::optional<ConfParseError>> ServerSettings::Parse(const std::string& conf,
+                                                                    MonoTime deadline) {
   const std::string path = TrialPath(options_);
-  absl::Status status = absl::OkStatus();
-  for (int round = 0; round < kRounds && !guard_.validated() && status.ok(); ++round) {
+  MAINSTAY_RETURN_IF_ERROR(WriteTransientFile(path, conf));
+  const absl::StatusOr<shim::ToolResult> result =
+      shim_.RunTool({shim::Tool::kRedisCheck, {path, "--mainstay-check"}, "", false}, nullptr,
+                    std::min(deadline, BootClock().Now() + seconds(5)));
+  unlink(path.c_str());
+  if (absl::IsCancelled(result.status())) return result.status();
+  return result.ok() ? ReadConfParseError(result->err) : std::nullopt;
+}
+
+// If the parser cannot be run, the start that follows meets the same error and reports it.
+bool ServerSettings::RefuseUnknownNames(bool start_failed, MonoTime deadline) {
+  return guard_.RefuseUnknownNames(program_version_, start_failed, [&](const std::string& conf) {
+    return Parse(conf, deadline).value_or(std::nullopt);
+  });
+}
+
+// Runs the parser once, again for each refused line, and with Redis 8 for each name that is new.
+absl::Status ServerSettings::Validate(MonoTime deadline) {
+  for (int round = 0; round < kRounds && !guard_.validated(); ++round) {
     const Settings settings = guard_.Active();
     const std::set<std::string> unknown = guard_.Unknown();
     MAINSTAY_ASSIGN_OR_RETURN(const std::string conf, BuildConf({&options_, &settings, "", "", &unknown}));
-    MAINSTAY_RETURN_IF_ERROR(WriteTransientFile(path, conf));
-    const absl::StatusOr<shim::ToolResult> result =
-        shim_.RunTool({shim::Tool::kRedisCheck, {path, "--mainstay-check"}, "", false}, nullptr,
-                      std::min(deadline, BootClock().Now() + seconds(5)));
-    const std::optional<ConfParseError> trial = result.ok() ? ReadConfParseError(result->err) : std::nullopt;
-    // An older shim lacks this tool; the server then reports bad settings when it starts.
-    if (!trial.has_value()) {
-      if (absl::IsCancelled(result.status())) status = result.status();
-      break;
-    }
+    MAINSTAY_ASSIGN_OR_RETURN(const std::optional<ConfParseError> trial, Parse(conf, deadline));
+    if (!trial.has_value()) break;
     program_version_ = trial->server;
     const std::vector<std::string> lines = absl::StrSplit(conf, '\n');
     if (static_cast<size_t>(trial->line) >= lines.size()) {  // the parser accepted every line
@@ -80,18 +90,18 @@ absl::Status ServerSettings::Validate(MonoTime deadline) {
       if (old_aof &&
           guard_.Refuse("appendonly", "Mainstay supports append-only files only from Redis 7.0 on"))
         continue;
+      RefuseUnknownNames(/*start_failed=*/false, deadline);
       guard_.MarkValidated();
       break;
     }
     const std::string& line = lines[static_cast<size_t>(trial->line) - 1];
     const std::string name = line.substr(0, line.find(' '));
     if (!guard_.Refuse(name, trial->words))
-      status = absl::FailedPreconditionError(absl::StrCat(options_.program, " refuses '", name,
-                                                          "', which Mainstay needs (", trial->words,
-                                                          "): install Redis 6.2 or later"));
+      return absl::FailedPreconditionError(absl::StrCat(options_.program, " refuses '", name,
+                                                        "', which Mainstay needs (", trial->words,
+                                                        "): install Redis 6.2 or later"));
   }
-  unlink(path.c_str());
-  return status;
+  return absl::OkStatus();
 }
 
 void ServerSettings::OnLaunched() {

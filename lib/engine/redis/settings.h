@@ -35,6 +35,7 @@ class ServerSettings {
         tls_(tls) {}
 
   absl::Status Validate(MonoTime deadline);
+  bool RefuseUnknownNames(bool start_failed, MonoTime deadline);  // see conf/settings_guard.h
   // Of the program that is started next, as Validate found it.
   const ServerVersion& program_version() const { return program_version_; }
   void OnStart() { maxmemory_chosen_.reset(); }
@@ -57,6 +58,7 @@ class ServerSettings {
   void OnNewLink();
 
  private:
+  absl::StatusOr<std::optional<ConfParseError>> Parse(const std::string& conf, MonoTime deadline);
   absl::Status SetParameter(const std::string& name, const std::string& value, MonoTime deadline);
   absl::Status SetBuffers(MonoTime deadline);
   void NoteMaxmemory(const MemoryBudget& budget, const Info& info, MonoTime deadline);

@@ -189,5 +189,39 @@ TEST_F(RedisSettings, ADamagedFileCountsAsMissing) {
   EXPECT_FALSE(SettingsGuard(Path(), With({})).Accepted().has_value());
 }
 
+// As Redis 8.8 answers a name without a value.
+std::optional<ConfParseError> ParseName(const std::string& conf) {
+  const bool known = conf == "hz\n";
+  return ConfParseError{
+      .line = 1,
+      .words = known ? "wrong number of arguments" : "Bad directive or wrong number of arguments",
+      .server = {}};
+}
+
+TEST_F(RedisSettings, Redis8sUnknownNamesAreRefusedButNotThoseOutsideItsTable) {
+  const Parameters good = {
+      {"hz", "20"}, {"io-threads-do-reads", "yes"}, {"vset-force-single-threaded-execution", "yes"}};
+  Parameters all = good;
+  all.insert({{"hertz", "20"}, {"search-timeout", "1"}});
+  SettingsGuard guard(Path(), With(all));
+  EXPECT_FALSE(guard.RefuseUnknownNames(ParseVersion(false, "7.4.1"), false, ParseName));
+  EXPECT_FALSE(guard.RefuseUnknownNames(ParseVersion(true, "9.1.0"), false, ParseName));
+  EXPECT_TRUE(guard.RefuseUnknownNames(ParseVersion(false, "8.8.0"), false, ParseName));
+  EXPECT_EQ(guard.Active().parameters, good);
+  EXPECT_EQ(guard.Problems().size(), 2U);
+}
+
+TEST_F(RedisSettings, BesideAModuleAnUnknownNameIsRefusedOnlyAfterAFailedStart) {
+  const Parameters good = {{"loadmodule", "/m.so"}, {"m.size", "1"}, {"search-timeout", "1"}};
+  Parameters all = good;
+  all["hertz"] = "20";
+  SettingsGuard guard(Path(), With(all));
+  const ServerVersion server = ParseVersion(false, "8.8.0");
+  EXPECT_FALSE(guard.RefuseUnknownNames(server, false, ParseName));
+  EXPECT_TRUE(guard.RefuseUnknownNames(server, true, ParseName));
+  EXPECT_EQ(guard.Active().parameters, good);
+  EXPECT_FALSE(guard.RefuseUnknownNames(server, true, ParseName));
+}
+
 }  // namespace
 }  // namespace mainstay::engine::redis

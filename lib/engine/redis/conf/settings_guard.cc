@@ -3,6 +3,7 @@
 #include <mutex>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -41,6 +42,18 @@ bool IsAbout(absl::string_view words, const std::string& value) {
   for (const absl::string_view word : absl::StrSplit(value, ' ', absl::SkipEmpty()))
     if (absl::StartsWith(word, "/") && word.size() > 1 && absl::StrContains(words, word)) return true;
   return false;
+}
+
+// Whether the server takes that name although it is not in its table of settings (config.c).
+bool IsOutsideTheTable(absl::string_view name, bool modules) {
+  constexpr absl::string_view kDirectives[] = {"loadmodule", "io-threads-do-reads",
+                                               "list-max-ziplist-entries", "list-max-ziplist-value",
+                                               "lua-replicate-commands"};
+  // Redis' own modules use these prefixes, others usually "MODULE.". That of vector sets is built in.
+  constexpr absl::string_view kOfModules[] = {"search-", "ts-", "bf-", "cf-", "json-"};
+  if (absl::StartsWith(name, "vset-") || absl::c_linear_search(kDirectives, name)) return true;
+  const auto begins = [&](absl::string_view prefix) { return absl::StartsWith(name, prefix); };
+  return modules && (absl::StrContains(name, '.') || absl::c_any_of(kOfModules, begins));
 }
 
 }  // namespace
@@ -157,6 +170,25 @@ bool SettingsGuard::RefuseLocked(const std::string& name, absl::string_view erro
 bool SettingsGuard::Refuse(const std::string& name, absl::string_view error_text) {
   const std::lock_guard<std::mutex> guard(mutex_);
   return RefuseLocked(name, error_text);
+}
+
+bool SettingsGuard::RefuseUnknownNames(const ServerVersion& server, bool start_failed,
+                                       const ConfParser& parse) {
+  if (server.valkey || server.major < 8) return false;
+  const Parameters active = Active().parameters;
+  const Parameters accepted = Accepted().value_or(Parameters());
+  const bool modules = active.contains("loadmodule");
+  if (modules && !start_failed) return false;
+  bool refused = false;
+  for (const auto& [name, value] : active) {
+    if (accepted.contains(name) || IsOutsideTheTable(name, modules)) continue;
+    // Without a value the parser judges the name itself. A known one has the "wrong number of arguments".
+    const std::optional<ConfParseError> error = parse(name + "\n");
+    if (!error.has_value()) break;
+    if (error->line == 1 && absl::StartsWith(error->words, "Bad directive"))
+      refused = Refuse(name, error->words) || refused;
+  }
+  return refused;
 }
 
 bool SettingsGuard::StartFailed(absl::string_view error_text) {

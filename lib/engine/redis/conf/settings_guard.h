@@ -2,6 +2,7 @@
 //
 //   SettingsGuard guard(path, settings);
 //   ... before a start, until guard.validated(): run the server's parser (ReadConfParseError), guard.Refuse a bad line
+//   ... once it accepts all lines: guard.RefuseUnknownNames(...)
 //   ... the running server refuses a parameter: guard.Refuse(name, error)
 //   ... the server exits at startup: guard.StartFailed(error); if true, the active settings changed: retry
 //   ... the server runs: guard.Ran(parameters in force) saves them for later starts
@@ -12,6 +13,7 @@
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_CONF_SETTINGS_GUARD_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_CONF_SETTINGS_GUARD_H_
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -35,6 +37,8 @@ struct ConfParseError {
   ServerVersion server;
 };
 std::optional<ConfParseError> ReadConfParseError(absl::string_view output);
+// Runs the parser on that text of a redis.conf. nullopt: it could not be run.
+using ConfParser = std::function<std::optional<ConfParseError>(const std::string& conf)>;
 
 class SettingsGuard : public BasicSettingsGuard<Settings> {
  public:
@@ -51,6 +55,10 @@ class SettingsGuard : public BasicSettingsGuard<Settings> {
   void MarkUnvalidated();  // the next server may be another version
   // False: `name` is neither a parameter of the configuration nor a preset.
   bool Refuse(const std::string& name, absl::string_view error_text);
+  // The parser of Redis 8 leaves every name that it does not know to the modules, and the server exits at
+  // startup if none takes it. This refuses such names, and returns whether there was one. A module may define
+  // any name, so with `loadmodule` it refuses nothing unless `start_failed`.
+  bool RefuseUnknownNames(const ServerVersion& server, bool start_failed, const ConfParser& parse);
   // Returns false if, as far as is known, the parameters did not cause the failure.
   bool StartFailed(absl::string_view error_text);
   absl::Status Ran(const Parameters& in_force);
