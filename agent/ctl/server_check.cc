@@ -168,7 +168,9 @@ std::vector<std::string> RefusedByRedis(const agent::Config& whole) {
     if (!trial.has_value() || static_cast<size_t>(trial->line) > names.size()) break;
     guard.Refuse(names[static_cast<size_t>(trial->line) - 1], trial->words);
   }
-  guard.RefuseUnknownNames(server, /*start_failed=*/false, parse);
+  if (!config.parameters.contains("loadmodule")) {
+    for (const auto& [name, value] : config.parameters) guard.RefuseIfUnknown(name, server, parse);
+  }
   out = guard.Problems();
   for (std::string& harmful : guard.Harmful()) out.push_back(std::move(harmful));
   const auto alone = [&](const engine::redis::AclUsers& users, bool have_file) {

@@ -42,8 +42,9 @@ absl::Status RedisEngine::Start(MonoTime deadline) {
     if (!error_text.empty())
       started = absl::InternalError(
           absl::StrCat(options_.program, " exited during startup: ", guard_.Redact(error_text)));
-    if (tries == 0 || settings_.RefuseUnknownNames(/*start_failed=*/true, deadline)) continue;
-    if (!guard_.StartFailed(error_text.empty() ? "its log says why" : error_text)) break;
+    if (tries == 0) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(const bool refused, settings_.RefuseUnknownNames(error_text, deadline));
+    if (!refused && !guard_.StartFailed(error_text.empty() ? "its log says why" : error_text)) break;
   }
   MAINSTAY_RETURN_IF_ERROR(started);
   tls_.EnsureChecked(deadline).IgnoreError();     // the next probe tries again

@@ -68,14 +68,31 @@ absl::StatusOr<std::optional<ConfParseError>> ServerSettings::Parse(const std::s
   return result.ok() ? ReadConfParseError(result->err) : std::nullopt;
 }
 
-// If the parser cannot be run, the start that follows meets the same error and reports it.
-bool ServerSettings::RefuseUnknownNames(bool start_failed, MonoTime deadline) {
-  return guard_.RefuseUnknownNames(program_version_, start_failed, [&](const std::string& conf) {
-    return Parse(conf, deadline).value_or(std::nullopt);
+absl::StatusOr<bool> ServerSettings::RefuseIfUnknown(const std::string& name, MonoTime deadline) {
+  absl::Status status;
+  const bool refused = guard_.RefuseIfUnknown(name, program_version_, [&](const std::string& conf) {
+    const absl::StatusOr<std::optional<ConfParseError>> error = Parse(conf, deadline);
+    status = error.status();
+    return error.value_or(std::nullopt);
   });
+  MAINSTAY_RETURN_IF_ERROR(status);
+  return refused;
 }
 
-// Runs the parser once, again for each refused line, and with Redis 8 for each name that is new.
+absl::StatusOr<bool> ServerSettings::RefuseUnknownNames(absl::string_view start_error, MonoTime deadline) {
+  if (!start_error.empty() && !absl::StrContains(start_error, "Module Configuration detected")) return false;
+  const Parameters active = guard_.Active().parameters;
+  const Parameters accepted = guard_.Accepted().value_or(Parameters());
+  bool any = false;
+  for (const auto& [name, value] : active) {
+    if (accepted.contains(name)) continue;
+    MAINSTAY_ASSIGN_OR_RETURN(const bool refused, RefuseIfUnknown(name, deadline));
+    any = any || refused;
+  }
+  return any;
+}
+
+// Runs the parser once, and again for each refused line.
 absl::Status ServerSettings::Validate(MonoTime deadline) {
   for (int round = 0; round < kRounds && !guard_.validated(); ++round) {
     const Settings settings = guard_.Active();
@@ -90,7 +107,6 @@ absl::Status ServerSettings::Validate(MonoTime deadline) {
       if (old_aof &&
           guard_.Refuse("appendonly", "Mainstay supports append-only files only from Redis 7.0 on"))
         continue;
-      RefuseUnknownNames(/*start_failed=*/false, deadline);
       guard_.MarkValidated();
       break;
     }
@@ -174,6 +190,8 @@ absl::Status ServerSettings::Apply(MonoTime deadline) {
     const auto now = in_force_->find(name);
     return now != in_force_->end() && now->second == value;
   };
+  const Parameters wanted = guard_.Active().parameters;
+  const bool module_pending = wanted.contains("loadmodule") && !holds("loadmodule", wanted.at("loadmodule"));
   for (bool again = true; again;) {  // a refused parameter falls back to its former value
     again = false;
     // First, or the old backlog would fill a lower maxmemory, and all keys would be evicted.
@@ -190,6 +208,8 @@ absl::Status ServerSettings::Apply(MonoTime deadline) {
         return set;
       } else if (!NeedsRestart(set) || !guard_.validated()) {
         again = guard_.Refuse(name, set.message()) || again;
+      } else if (absl::StrContains(set.message(), "Unknown option") && !module_pending) {
+        MAINSTAY_RETURN_IF_ERROR(RefuseIfUnknown(name, deadline).status());
       }
     }
   }

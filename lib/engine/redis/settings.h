@@ -35,7 +35,9 @@ class ServerSettings {
         tls_(tls) {}
 
   absl::Status Validate(MonoTime deadline);
-  bool RefuseUnknownNames(bool start_failed, MonoTime deadline);  // see conf/settings_guard.h
+  // After a failed start, whose last error is "" if the agent does not get the log: refuses the new names that
+  // Redis 8 does not know, and returns whether there was one.
+  absl::StatusOr<bool> RefuseUnknownNames(absl::string_view start_error, MonoTime deadline);
   // Of the program that is started next, as Validate found it.
   const ServerVersion& program_version() const { return program_version_; }
   void OnStart() { maxmemory_chosen_.reset(); }
@@ -59,6 +61,7 @@ class ServerSettings {
 
  private:
   absl::StatusOr<std::optional<ConfParseError>> Parse(const std::string& conf, MonoTime deadline);
+  absl::StatusOr<bool> RefuseIfUnknown(const std::string& name, MonoTime deadline);
   absl::Status SetParameter(const std::string& name, const std::string& value, MonoTime deadline);
   absl::Status SetBuffers(MonoTime deadline);
   void NoteMaxmemory(const MemoryBudget& budget, const Info& info, MonoTime deadline);

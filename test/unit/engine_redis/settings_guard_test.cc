@@ -200,27 +200,16 @@ std::optional<ConfParseError> ParseName(const std::string& conf) {
 
 TEST_F(RedisSettings, Redis8sUnknownNamesAreRefusedButNotThoseOutsideItsTable) {
   const Parameters good = {
-      {"hz", "20"}, {"io-threads-do-reads", "yes"}, {"vset-force-single-threaded-execution", "yes"}};
-  Parameters all = good;
-  all.insert({{"hertz", "20"}, {"search-timeout", "1"}});
-  SettingsGuard guard(Path(), With(all));
-  EXPECT_FALSE(guard.RefuseUnknownNames(ParseVersion(false, "7.4.1"), false, ParseName));
-  EXPECT_FALSE(guard.RefuseUnknownNames(ParseVersion(true, "9.1.0"), false, ParseName));
-  EXPECT_TRUE(guard.RefuseUnknownNames(ParseVersion(false, "8.8.0"), false, ParseName));
-  EXPECT_EQ(guard.Active().parameters, good);
-  EXPECT_EQ(guard.Problems().size(), 2U);
-}
-
-TEST_F(RedisSettings, BesideAModuleAnUnknownNameIsRefusedOnlyAfterAFailedStart) {
-  const Parameters good = {{"loadmodule", "/m.so"}, {"m.size", "1"}, {"search-timeout", "1"}};
+      {"hz", "20"},    {"io-threads-do-reads", "yes"}, {"loadmodule", "/m.so"},
+      {"m.size", "1"}, {"search-timeout", "1"},        {"vset-force-single-threaded-execution", "yes"}};
   Parameters all = good;
   all["hertz"] = "20";
   SettingsGuard guard(Path(), With(all));
-  const ServerVersion server = ParseVersion(false, "8.8.0");
-  EXPECT_FALSE(guard.RefuseUnknownNames(server, false, ParseName));
-  EXPECT_TRUE(guard.RefuseUnknownNames(server, true, ParseName));
+  EXPECT_FALSE(guard.RefuseIfUnknown("hertz", ParseVersion(false, "7.4.1"), ParseName));
+  EXPECT_FALSE(guard.RefuseIfUnknown("hertz", ParseVersion(true, "9.1.0"), ParseName));
+  for (const auto& [name, value] : all)
+    EXPECT_EQ(guard.RefuseIfUnknown(name, ParseVersion(false, "8.8.0"), ParseName), name == "hertz") << name;
   EXPECT_EQ(guard.Active().parameters, good);
-  EXPECT_FALSE(guard.RefuseUnknownNames(server, true, ParseName));
 }
 
 }  // namespace

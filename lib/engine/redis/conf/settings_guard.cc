@@ -44,16 +44,16 @@ bool IsAbout(absl::string_view words, const std::string& value) {
   return false;
 }
 
-// Whether the server takes that name although it is not in its table of settings (config.c).
-bool IsOutsideTheTable(absl::string_view name, bool modules) {
+// Whether the server may take that name although it is not in its table of settings (config.c).
+bool IsOutsideTheTable(absl::string_view name) {
   constexpr absl::string_view kDirectives[] = {"loadmodule", "io-threads-do-reads",
                                                "list-max-ziplist-entries", "list-max-ziplist-value",
                                                "lua-replicate-commands"};
-  // Redis' own modules use these prefixes, others usually "MODULE.". That of vector sets is built in.
-  constexpr absl::string_view kOfModules[] = {"search-", "ts-", "bf-", "cf-", "json-"};
-  if (absl::StartsWith(name, "vset-") || absl::c_linear_search(kDirectives, name)) return true;
+  // Redis' own modules use these prefixes, others usually "MODULE.".
+  constexpr absl::string_view kOfModules[] = {"vset-", "search-", "ts-", "bf-", "cf-", "json-"};
   const auto begins = [&](absl::string_view prefix) { return absl::StartsWith(name, prefix); };
-  return modules && (absl::StrContains(name, '.') || absl::c_any_of(kOfModules, begins));
+  return absl::c_linear_search(kDirectives, name) || absl::StrContains(name, '.') ||
+         absl::c_any_of(kOfModules, begins);
 }
 
 }  // namespace
@@ -172,23 +172,13 @@ bool SettingsGuard::Refuse(const std::string& name, absl::string_view error_text
   return RefuseLocked(name, error_text);
 }
 
-bool SettingsGuard::RefuseUnknownNames(const ServerVersion& server, bool start_failed,
-                                       const ConfParser& parse) {
-  if (server.valkey || server.major < 8) return false;
-  const Parameters active = Active().parameters;
-  const Parameters accepted = Accepted().value_or(Parameters());
-  const bool modules = active.contains("loadmodule");
-  if (modules && !start_failed) return false;
-  bool refused = false;
-  for (const auto& [name, value] : active) {
-    if (accepted.contains(name) || IsOutsideTheTable(name, modules)) continue;
-    // Without a value the parser judges the name itself. A known one has the "wrong number of arguments".
-    const std::optional<ConfParseError> error = parse(name + "\n");
-    if (!error.has_value()) break;
-    if (error->line == 1 && absl::StartsWith(error->words, "Bad directive"))
-      refused = Refuse(name, error->words) || refused;
-  }
-  return refused;
+bool SettingsGuard::RefuseIfUnknown(const std::string& name, const ServerVersion& server,
+                                    const ConfParser& parse) {
+  if (server.valkey || server.major < 8 || IsOutsideTheTable(name)) return false;
+  // Without a value the parser judges the name itself. A known one has the "wrong number of arguments".
+  const std::optional<ConfParseError> error = parse(name + "\n");
+  return error.has_value() && error->line == 1 && absl::StartsWith(error->words, "Bad directive") &&
+         Refuse(name, error->words);
 }
 
 bool SettingsGuard::StartFailed(absl::string_view error_text) {

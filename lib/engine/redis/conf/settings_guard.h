@@ -2,7 +2,6 @@
 //
 //   SettingsGuard guard(path, settings);
 //   ... before a start, until guard.validated(): run the server's parser (ReadConfParseError), guard.Refuse a bad line
-//   ... once it accepts all lines: guard.RefuseUnknownNames(...)
 //   ... the running server refuses a parameter: guard.Refuse(name, error)
 //   ... the server exits at startup: guard.StartFailed(error); if true, the active settings changed: retry
 //   ... the server runs: guard.Ran(parameters in force) saves them for later starts
@@ -56,9 +55,9 @@ class SettingsGuard : public BasicSettingsGuard<Settings> {
   // False: `name` is neither a parameter of the configuration nor a preset.
   bool Refuse(const std::string& name, absl::string_view error_text);
   // The parser of Redis 8 leaves every name that it does not know to the modules, and the server exits at
-  // startup if none takes it. This refuses such names, and returns whether there was one. A module may define
-  // any name, so with `loadmodule` it refuses nothing unless `start_failed`.
-  bool RefuseUnknownNames(const ServerVersion& server, bool start_failed, const ConfParser& parse);
+  // startup if none takes it. This refuses `name` if the server lacks it and it does not look like a module's.
+  // A module may define any name, and the shim may load one, so an agent needs a refusal by the server first.
+  bool RefuseIfUnknown(const std::string& name, const ServerVersion& server, const ConfParser& parse);
   // Returns false if, as far as is known, the parameters did not cause the failure.
   bool StartFailed(absl::string_view error_text);
   absl::Status Ran(const Parameters& in_force);
