@@ -307,6 +307,9 @@ class Swaps(ArchiveCase):
         east.wait("east has seen that", lambda: "cannot be stored" not in east.warnings(), 60, 0.3)
         self.assert_refused(east, "promote", because="has not handed over")
         west.ask("demote")
+        # While the archive has just grown, the reason is that a copy of east may write.
+        self.assert_refused(west, "promote", because="run `mainstay demote` there")
+        west.wait("the archive is quiet", lambda: "still grows" not in west.ask("promote", "--dry-run", check=False).stderr, 60, 1)
         self.assert_refused(west, "promote", because="has not handed over")
         self.assertEqual(west.objects("/wal/"), [])
         east.ask("promote")
