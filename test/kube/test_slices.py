@@ -150,14 +150,17 @@ class Slices(unittest.TestCase):
         with Follower(c) as follower:
             for what in ("switchover", "crash", "switchover", "node death", "switchover"):
                 c.wait("the last pin has ended", c.unpinned, BOUND)
-                old, since = c.wait_ready(BOUND, c.members), time.time()
+                old = c.wait_ready(BOUND, c.members)
+                if what == "crash":  # until a heartbeat says that the standbys could take over, it restarts in place
+                    c.wait_probes(c.members, 4)
+                since = time.time()
                 if what == "switchover":
                     old.ctl("switchover")
                 elif what == "crash":
                     old.kill_postmaster()
                 else:
                     old.kill_all()
-                new = c.wait("another primary", lambda old=old: c.primary() if c.primary() is not old else None, BOUND)
+                new = c.wait("another primary", lambda old=old: p if (p := c.primary()) is not old else None, BOUND)
                 there = c.wait("its slice", lambda new=new, since=since: follower.saw(new, since), BOUND)
                 if what == "node death":
                     old.start()
