@@ -45,6 +45,10 @@ class Handover(Archive):
     def await_start(self, member):
         self.c.wait(f"the server of {member.name} starts", lambda: os.path.exists(member.data_dir + "/postmaster.pid"), BOUND, 0.01)
 
+    def await_slot(self):
+        """The standby of a new cluster may have been cloned before the archive began."""
+        self.c.wait("a copy of the slot", lambda: self.second.superuser(f"SELECT count(*) {SLOT}") == "1", BOUND)
+
     def kill(self, old):
         self.c.wait_ready(BOUND)
         self.c.wait("the other one may lead", lambda: "the primary is alone" not in " ".join(old.ctl("status").stdout.split()), BOUND, 0.2)
@@ -80,7 +84,7 @@ class OfThree(Handover):
 
     def test_stopped_data_are_left_alone(self):
         """pg_rewind fails when a file goes while it works, and the member needs a clone."""
-        self.c.wait("a copy of the slot", lambda: self.second.superuser(f"SELECT count(*) {SLOT}") == "1", BOUND)
+        self.await_slot()
         self.c.await_archived()
         self.c.wait("a fence", lambda: self.first.ctl("fence", self.second.name, check=False).returncode == 0, BOUND, 1)
         self.c.wait("its server stops", lambda: not os.path.exists(self.second.data_dir + "/postmaster.pid"), BOUND)
@@ -101,6 +105,7 @@ class Behind(Handover):
         self.catch_up(self.switch_to(third))
 
     def test_after_a_rewind(self):
+        self.await_slot()
         self.fall_behind()
         procs.send([self.first.process("walsender")], signal.SIGSTOP)
         self.first.superuser(ALONE + "CREATE TABLE never_sent ()")
@@ -114,7 +119,7 @@ class Behind(Handover):
 
     def test_after_a_restart(self):
         self.fall_behind()
-        self.c.wait("a copy of the slot", lambda: self.second.superuser(f"SELECT count(*) {SLOT}") == "1", BOUND)
+        self.await_slot()
         self.second.superuser("CHECKPOINT")
         self.second.kill_all()
         self.write(self.first)
