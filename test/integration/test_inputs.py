@@ -124,8 +124,9 @@ class Inputs(unittest.TestCase):
         self.configure()
         primary = self.restart_all()
         self.assertEqual(primary.superuser("SHOW shared_preload_libraries"), "ms_gone")
-        # The primary sees a standby streaming a probe before that standby's own agent does.
-        c.wait("status --check=all passes", lambda: primary.ctl("status", "--check=all", check=False).returncode == 0, BOUND)
+        c.wait_probes(c.members, 8)  # restart_all goes by the primary, and the check also by each standby's own agent
+        checked = primary.ctl("status", "--check=all", check=False)
+        self.assertEqual(checked.returncode, 0, checked.stdout)
         os.unlink(os.path.join(libraries, "ms_gone.so"))
         c.wait("the library is missed", lambda: "there is no ms_gone" in self.told(), BOUND)
         primary.superuser("SELECT pg_create_physical_replication_slot('mine', true)")
