@@ -14,6 +14,7 @@ from parts import ROOT, Part
 TABLE = pathlib.Path(__file__).with_name("suites.txt")
 DURATIONS = "durations.jsonl"  # beside the logs
 ROW = re.compile(rf"([\w:]+) +(debian|own|{parts.SERVERS}) +(<?)(\d+)(\*?)(\s.*|)", re.S)
+SHARED: dict[tuple[str, ...], str] = {("setup", "--browser"): "browser", ("setup", "--deb"): "deb", ("kube", "build"): "kubernetes"}  # by several parts
 IMPORT = re.compile(r"^ *(?:from \.*([\w.]*) )?import (\([^)]*|[\w., ]+)", re.M)
 
 
@@ -50,7 +51,9 @@ def preparation(part: Part, command: tuple[str, ...]) -> str:
     """The row that has the time of one of `part.prepare`."""
     if command[:3] == (sys.executable, parts.VERSIONS, "--fetch"):
         return "prepare:server"
-    return "prepare:browser" if command in parts.BROWSER else "prepare:" + next(name for name in part.name.split(":") if "=" not in name)
+    if command[:2] == (parts.DEV, "image"):
+        return "prepare:images"
+    return "prepare:" + (SHARED.get(command[1:]) or next(name for name in part.name.split(":") if "=" not in name))
 
 
 class Table:

@@ -2,10 +2,6 @@
 if(MAINSTAY_SANITIZE OR NOT MAINSTAY_AGENT OR NOT MAINSTAY_RPC)
   return()
 endif()
-foreach(engine postgresql redis)
-  mainstay_script_test(NAME cluster_quick_${engine} COMMAND run.py --engine ${engine} --quick --json ${CMAKE_BINARY_DIR}/cluster-${engine}.json
-    LABELS pods TIMEOUT 900 ALONE)
-endforeach()
 # Every case on the charts' default versions, in slices that fit a run of CI. The default policies allow all that the strict ones do.
 foreach(slice 1 2 3)
   mainstay_script_test(NAME cluster_postgresql_${slice} COMMAND run.py --engine postgresql --version 18 --quick --policies strict --slice ${slice}/3

@@ -37,7 +37,7 @@ def upgrade_reload(w, m):
     want = other if w.engine.show(w, name)[m.primary] == one else one
     w.parameters[name] = want
     m.fault(lambda: w.helm("upgrade"))
-    w.wait(f"{name} is {want} at all members", lambda: set(w.engine.show(w, name).values()) == {want}, 200, 1)
+    w.wait(f"{name} is {want} at all members", lambda: set(w.engine.show(w, name).values()) == {want}, m.files_timeout(200), 1)
     m.note(f"in force everywhere after {m.since():.0f} s")
     if _runs(w) != before:
         m.problem(f"something restarted: {before} before, {_runs(w)} after")
@@ -177,7 +177,8 @@ def tls(w, m):
     for days in (0, 1):  # the kubelet needs up to 90 s for a changed Secret, and the agent a minute more
         certificate(w, "clients-tls", days)
         w.wait("status warns of an expired certificate, and only of that",
-               lambda expired=not days: bool(re.search("own certificate expires|has expired", str(w.status(w.primary()).get("warnings")))) == expired, 240, 1)
+               lambda expired=not days: bool(re.search("own certificate expires|has expired", str(w.status(w.primary()).get("warnings")))) == expired,
+               m.files_timeout(240), 1)
 
 
 def password(w, m):
@@ -193,7 +194,7 @@ def password(w, m):
             with w.bed.inside(pod["spec"]["nodeName"]):
                 w.engine.session(w.engine.target(pod["status"]["podIP"], new), 5.0).close()
         return True
-    w.wait("the new password lets in at all members", let_in, 200, 1)
+    w.wait("the new password lets in at all members", let_in, m.files_timeout(200), 1)
     m.note(f"in force everywhere after {m.since():.0f} s")
     if _runs(w) != before:
         m.problem(f"something restarted: {before} before, {_runs(w)} after")

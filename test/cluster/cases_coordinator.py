@@ -69,7 +69,7 @@ def setting(w, m):
     if not w.engine.reload:  # RabbitMQ reads its parameters when it starts
         settings = f"{w.release}-mainstay-settings"
         w.wait("the members have it", lambda: all(re.search(rf'^ +{name}: "?{want}"? ', w.kubectl("exec", n, "-c", "mainstay", "--", "mainstay", "config", "show", n), re.M)
-                                              for n in w.pods()), 200, 2)
+                                              for n in w.pods()), m.files_timeout(200), 2)
         m.note(f"{settings} was there after {m.since():.0f} s")
         c.end(c.begin("restart", "-y"), 560)
     w.wait(f"{name} is {want} at all members", lambda: set(w.engine.show(w, name).values()) == {want}, 420, 1)

@@ -64,6 +64,13 @@ class Measure:
         self.say(f"fault at {self.primary} on {self.node}")
         do()
 
+    def files_timeout(self, seconds):
+        """The timeout for a changed ConfigMap or Secret to take effect. A quick run saves the kubelet's sync period, and does not allow for it."""
+        if not self.quick:
+            return seconds
+        self.world.sync_files()
+        return seconds - 60
+
     @staticmethod
     def send_kill(pids):
         procs.send(pids, 9)

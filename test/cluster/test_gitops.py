@@ -17,8 +17,8 @@ import cluster
 import layout
 import procs
 
-IMAGES = [os.path.join(ROOT, "build", "images", f"{name}.tar") for name in ("agent", "postgres", "redis")]
-SERVERS = {"postgresql": "image.tag=15,postgresql.databases.app.owner=app", "redis": "image.tag=7.0"}
+IMAGES = [os.path.join(ROOT, "build", "images", f"{name}.tar") for name in ("agent", "postgres-18", "redis-8.8")]
+SERVERS = {"postgresql": "image.tag=18,postgresql.databases.app.owner=app", "redis": "image.tag=8.8"}
 
 
 class Pods(unittest.TestCase):
@@ -114,7 +114,7 @@ if __name__ == "__main__":
     try:
         cluster.check_here()
         if not all(map(os.path.exists, IMAGES)):
-            raise layout.CannotHere("images are missing: ./dev image agent pause postgres redis")
+            raise layout.CannotHere("images are missing: ./dev image agent pause postgres-18 redis-8.8")
     except layout.CannotHere as reason:
         print(f"cannot here: {reason}", file=sys.stderr)
         sys.exit(layout.EXIT_CANNOT)

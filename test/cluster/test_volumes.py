@@ -54,8 +54,7 @@ class Pods(unittest.TestCase):
     def upgrade(self, **persistence):
         self.w.values["persistence"].update(persistence)
         self.w.helm("upgrade")
-        # Or the kubelet takes up to 90 s to bring the ConfigMap.
-        self.w.kubectl("annotate", "pods", *self.members, "--overwrite", f"test/sync={time.time()}")
+        self.w.sync_files()
 
     def path(self, pod, volume="data"):
         return self.w.bed.volume_path(f"{volume}-{pod}", NAMESPACE)

@@ -152,6 +152,10 @@ class World:
     def kubectl(self, *args, timeout=60, check=True, stdin=None):
         return self.bed.kubectl("-n", NAMESPACE, *args, timeout=timeout, check=check, stdin=stdin)
 
+    def sync_files(self):
+        """A kubelet updates the mounted ConfigMaps and Secrets of a pod at once when the pod changes, and otherwise within 90 s."""
+        self.kubectl("annotate", "pods", *self.pods(), "--overwrite", f"test/sync={time.time()}")
+
     # ---- members ----
     def server(self, pod):
         """[pid] of the database in that pod; []: it does not run."""

@@ -15,9 +15,9 @@ import layout
 from bed import Bed, pod_ready
 
 FILES = [pathlib.Path(name) for name in sys.argv[1:]]
-OWN = [manifest("zalando", "{numberOfInstances: 2, postgresql: {version: '15'}, volume: {size: 1Gi}, enableLogicalBackup: true,"
+OWN = [manifest("zalando", "{numberOfInstances: 2, postgresql: {version: '18'}, volume: {size: 1Gi}, enableLogicalBackup: true,"
                            " users: {shop: []}, databases: {shop: shop}}"),
-       manifest("spotahome", "{redis: {replicas: 2, image: 'redis:7.0'}}")]
+       manifest("spotahome", "{redis: {replicas: 2, image: 'redis:8.8'}}")]
 AGENT = {"repository": "docker.io/mainstay/agent", "tag": "dev", "pullPolicy": "Never"}
 
 
@@ -40,7 +40,7 @@ class Pods(unittest.TestCase):
 
     def test_they_start(self):
         archives = sorted(pathlib.Path(layout.images_dir()).glob("*.tar"))
-        images = [str(a) for a in archives if ".oci" not in a.name and (FILES or a.stem in ("agent", "postgres", "redis"))]
+        images = [str(a) for a in archives if ".oci" not in a.name and (FILES or a.stem in ("agent", "postgres-18", "redis-8.8"))]
         try:
             bed = Bed.up(3, images=images)
         except layout.CannotHere as e:

@@ -120,9 +120,11 @@ class Cookie(unittest.TestCase):
         a.start_agent()
         said = a.wait_told("is not the one that the broker runs with", f"differs from the file of {a.node.name}")
         self.assertNotIn(self.NEW, said)
+        # The words above may be c's. Each agent reads the others' digests on its own schedule, every 5 s.
+        wait("b has seen a's file", lambda: f"differs from the file of {a.node.name}" in json.dumps(b.status()["warnings"]), 30)
         for p in (a, b):
             code, said = agents.mainstay(p, "restart", p.name)
-            self.assertNotEqual(code, 0, said)
+            self.assertNotEqual(code, 0, f"{p.name}: {said}")
             self.assertIn("give all members the same file", " ".join(said.split()))
         give(b)
         give(c)
