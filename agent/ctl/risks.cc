@@ -19,6 +19,16 @@ void AddBrokerRisks(const Cluster& cluster, problem::List* out) {
   }
 }
 
+// Replicas that stream may still be unable to take over, for example until they are synchronous.
+void AddLeadersFailoverObstacle(const Cluster& cluster, problem::List* out) {
+  const auto leader = cluster.members.find(cluster.leader);
+  if (leader == cluster.members.end() || leader->second.own == nullptr) return;
+  if (leader->second.own->paused()) return;  // has its own warning, which may be silenced
+  for (const v1::Problem& p : leader->second.own->problems()) {
+    if (p.id() == problem::kNoFailover.id) out->push_back({&problem::kNoFailover, cluster.leader, p.text()});
+  }
+}
+
 void AddReplicaRisks(const Cluster& cluster, problem::List* out) {
   size_t others = 0, able = 0;
   for (const auto& [name, known] : cluster.members) {
@@ -40,13 +50,16 @@ void AddReplicaRisks(const Cluster& cluster, problem::List* out) {
                                    known.row.detail().empty() ? "" : ", ", known.row.detail())});
     }
   }
-  if (others > 0 && able == 0)
+  if (able > 0) {
+    AddLeadersFailoverObstacle(cluster, out);
+  } else if (others > 0) {
     out->push_back(
         {&problem::kNoFailover, cluster.leader,
          cluster.follows()
              ? "no member could take over: the next failure of the standby leader stops the stream "
                "from the source"
              : "no member could take over: the next failure of the primary stops writes"});
+  }
 }
 
 // A Redis primary refuses a restart: its data are in memory.

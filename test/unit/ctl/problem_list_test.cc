@@ -72,6 +72,21 @@ TEST_F(ProblemList, ASilencedProblemPassesTheCheckButIsShown) {
   EXPECT_THAT(Ask().warnings, ElementsAre("b: full")) << "b has not silenced it";
 }
 
+TEST_F(ProblemList, ThePrimarysObstacleToAFailoverFailsTheCheckThoughAReplicaStreams) {
+  b_.members.resize(2);
+  b_.members[0].name = "a";
+  b_.members[1].name = "b";
+  ASSERT_THAT(Risks(Ask()), IsEmpty());
+  b_.failover_obstacle = "no synchronous replica streams and answers";
+  EXPECT_THAT(Risks(Ask()), ElementsAre("No failover now: no synchronous replica streams and answers."));
+  EXPECT_THAT(Ids(), ElementsAre("b cluster.no-failover"));
+  b_.silence = {"cluster.no-failover"};
+  EXPECT_THAT(Risks(Ask()), IsEmpty());
+  b_.silence = {"cluster.paused"};
+  b_.paused = true;
+  EXPECT_THAT(Risks(Ask()), IsEmpty());
+}
+
 TEST_F(ProblemList, AHungFormerPrimaryDoesNotSpeakForTheCluster) {
   a_.database.writable = true;
   a_.archive = std::make_shared<rpc::ArchiveView>();
