@@ -209,7 +209,7 @@ class Installed(Releases):
 
     def test_notes_say_why_no_other_site_could_follow(self):
         values = {"service.source.enabled": True, "networkPolicy.strict": True}
-        for more, said in (({}, True), ({**GENERATE, "networkPolicy.source[0].ipBlock.cidr": "192.0.2.0/24"}, False)):
+        for more, said in (({"tls.enabled": False}, True), ({**GENERATE, "networkPolicy.source[0].ipBlock.cidr": "192.0.2.0/24"}, False)):
             notes = self.apply(CHART, {**values, **more}).stdout
             self.assertEqual([words in notes for words in ("has no certificate", "name it in networkPolicy.source")], [said] * 2)
 
