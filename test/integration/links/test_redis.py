@@ -68,6 +68,9 @@ class Links(LinksCase):
             clients = [Resp(m.pg_port, timeout=BOUND) for m in c.members if not (m is member is primary)]
             install(member, member in olds)
             member.restart_agent()
+            if member in olds and not released:  # an earlier agent replaces a TLS link, while this one keeps it until it breaks
+                c.ready()
+                member.call("CLIENT", "KILL", "TYPE", "master")
             if c.ready() not in olds:
                 c.wait_links(plain=olds)
             c.wait_writes(load, 10)
