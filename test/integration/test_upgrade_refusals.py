@@ -7,8 +7,10 @@ import re
 import shutil
 import subprocess
 
+import pki
 from base import main
 from harness import APP, Session
+from source_sites import certify
 from upgrade_cluster import UpgradeCase, UpgradeCluster
 
 
@@ -141,8 +143,22 @@ class Alone(UpgradeCase):
         self.assert_refused(c, because="corrupt in app: the version of the collation german changes from 1.2 to .*same operating system")
 
     def test_a_line_of_pg_hba_that_the_new_version_refuses(self):
-        c = self.cluster(1, old="13", overrides={"postgresql/hba": ["hostssl all all 192.0.2.0/24 scram-sha-256 clientcert=1"]}).begin()
+        line = "hostssl all all 192.0.2.0/24 scram-sha-256 clientcert="
+        c = self.cluster(1, old="13", overrides={"postgresql/hba": [line + "1"]})
+        parameters, ca = certify(c, pki.Authority(os.path.join(c.scratch.path, "ca"), "ca"))  # without TLS the agent refuses any hostssl line
+        c.overrides.update({f"postgresql/parameters/{name}": value for name, value in {**parameters, "ssl_ca_file": ca}.items()})
+        (m,) = c.begin().members
         self.assert_refused(c, because="refuses pg_hba.conf: line .*Correct postgresql.hba")
+
+        def reload(value):
+            c.overrides["postgresql/hba"] = [line + value]
+            m.write_config()
+            return m.ctl("reload", m.name, check=False)
+        self.assertEqual(reload("verify-ca").returncode, 0)
+        c.upgrade()
+        refused = reload("1")
+        self.assertRegex(" ".join((refused.stdout + refused.stderr).split()), "clientcert=.* is refused by PostgreSQL .* The former lines stay in force")
+        self.assertEqual(m.superuser("SELECT count(*) FROM pg_hba_file_rules WHERE address = '192.0.2.0' AND error IS NULL"), "1")
 
     def test_a_table_that_is_locked_is_analyzed_later(self):
         c = self.cluster(1).begin()

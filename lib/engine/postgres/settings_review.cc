@@ -40,8 +40,10 @@ constexpr char kMinimums[] =
     "SELECT name, setting, COALESCE(sourcefile, '') OPERATOR(pg_catalog.~~) '%/mainstay.conf', boot_val"
     " FROM pg_catalog.pg_settings WHERE name OPERATOR(pg_catalog.=) ANY ('{max_connections,"
     "max_worker_processes,max_wal_senders,max_prepared_transactions,max_locks_per_transaction}')";
+// For some wrong options, such as clientcert=1, the server only logs the error: the row just has no type.
 constexpr char kRefusedHba[] =
-    "SELECT line_number, error FROM pg_catalog.pg_hba_file_rules WHERE error IS NOT NULL ORDER BY 1 LIMIT 50";
+    "SELECT line_number, COALESCE(error, 'an option is invalid; the server logs which')"
+    " FROM pg_catalog.pg_hba_file_rules WHERE error IS NOT NULL OR type IS NULL ORDER BY 1 LIMIT 50";
 
 }  // namespace
 

@@ -71,9 +71,10 @@ SELECT string_agg(slot_name, ', ') FILTER (WHERE slot_type = 'logical'),
 FROM (SELECT * FROM pg_replication_slots ORDER BY slot_name) s
 WHERE NOT temporary AND NOT (pg_is_in_recovery() AND coalesce(to_jsonb(s) ->> 'synced', '') = 'true'))sql";
 enum MemberColumn : int { kLogicalSlotNames, kUsersSlotNames, kSitesSlotNames, kPreparedNames };
+// For some wrong options, such as clientcert=1, the server only logs the error: the row just has no type.
 constexpr char kRefusedHbaLines[] =
-    "SELECT string_agg(format('line %s (%s)', line_number, error), ', ') FROM pg_hba_file_rules"
-    " WHERE error IS NOT NULL AND line_number <> ALL ($1::int[])";
+    "SELECT string_agg(format('line %s (%s)', line_number, coalesce(error, 'an option is invalid')), ', ')"
+    " FROM pg_hba_file_rules WHERE (error IS NOT NULL OR type IS NULL) AND line_number <> ALL ($1::int[])";
 constexpr char kPrimarysAutoConf[] =
     "SELECT encode(pg_read_binary_file('postgresql.auto.conf', 0, $1::int8, true), 'hex') WHERE NOT "
     "pg_is_in_recovery()";
