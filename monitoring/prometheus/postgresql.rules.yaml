@@ -106,7 +106,8 @@ groups:
       summary: '{{ with $labels.namespace }}{{ . }}/{{ end }}{{ $labels.mainstay_io_cluster }} is running out of connections on {{ or $labels.pod $labels.instance }}'
     expr: |-
       100 * sum by (namespace, mainstay_io_cluster, pod, instance) (pg_stat_database_numbackends{job="mainstay-postgresql"})
-      / sum by (namespace, mainstay_io_cluster, pod, instance) (pg_settings_max_connections{job="mainstay-postgresql"} - pg_settings_superuser_reserved_connections{job="mainstay-postgresql"}) > 90
+      / sum by (namespace, mainstay_io_cluster, pod, instance) (pg_settings_max_connections{job="mainstay-postgresql"} - pg_settings_superuser_reserved_connections{job="mainstay-postgresql"}
+        - (pg_settings_reserved_connections{job="mainstay-postgresql"} or 0 * pg_settings_max_connections{job="mainstay-postgresql"})) > 90
     for: 5m
     labels:
       severity: warning

@@ -122,7 +122,10 @@ CASES = {
         ({"mainstay_dump_overdue": "0 1 0"}, {1: "DumpMissing", 2: None}),
         ({"mainstay_dump_failing": "0 1x64 0"}, {55: None, 65: "DumpMissing", 66: None}),
         ({'pg_stat_database_numbackends,datname="a"': "50x9", 'pg_stat_database_numbackends,datname="b"': "40 41x6 1", "pg_settings_max_connections": "103x9",
-          "pg_settings_superuser_reserved_connections": "3x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None})],
+          "pg_settings_superuser_reserved_connections": "3x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None}),
+        # From PostgreSQL 16 on. Ordinary roles get 24 of these 30 connections.
+        ({"pg_stat_database_numbackends": "21 22x6 1", "pg_settings_max_connections": "30x9", "pg_settings_superuser_reserved_connections": "3x9",
+          "pg_settings_reserved_connections": "3x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None})],
     "redis": ALL + WITH_PRIMARY + WITH_SOURCE + BACKUPS + [
         ({"mainstay_archive_lag_bytes": "536870912x1 536870913x1 0"}, {1: None, 2: None, 3: "ArchiveNearCap", 4: None}),
         ({"redis_connected_clients": "90 91x6 1", "redis_max_clients": "100x9"}, {5: None, 6: "ConnectionsNearLimit", 8: None}),

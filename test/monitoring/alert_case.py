@@ -166,6 +166,8 @@ class AlertCase(unittest.TestCase):
     def assert_names_are_scraped(self, but=()):
         names = metric_names(self.rules)
         self.assertGreater(len(names), 10)
+        if self.prometheus.query("pg_settings_server_version_num < 160000"):
+            names.discard("pg_settings_reserved_connections")
         self.assertEqual(names - self.prometheus.names() - OF_FAULTS - OF_FOLLOWERS - set(but), set())
 
     def fill(self, folder, percent_free):

@@ -129,6 +129,7 @@ NOT_COPYING, NOT_WAITING and NOT_EXPECTED leave out the cluster, the members and
   effect: The primary failed [[ $value ]] times within WINDOW, and cut all clients off each time.
   events: [primary.crash-failover, primary.crash-reopen, primary.hung, holder.expired, replica.suspect, replica.candidate]
   run: why -n 100
+# Ordinary roles cannot use the reserved connections. PostgreSQL has reserved_connections from 16 on.
 - alert: MainstayConnectionsNearLimit
   of: [postgresql]
   severity: warning
@@ -136,7 +137,8 @@ NOT_COPYING, NOT_WAITING and NOT_EXPECTED leave out the cluster, the members and
   threshold: 90  # percent
   expr: |-
     100 * sum by (CLUSTER, pod, instance) (pg_stat_database_numbackends{SELECT})
-    / sum by (CLUSTER, pod, instance) (pg_settings_max_connections{SELECT} - pg_settings_superuser_reserved_connections{SELECT}) > THRESHOLD
+    / sum by (CLUSTER, pod, instance) (pg_settings_max_connections{SELECT} - pg_settings_superuser_reserved_connections{SELECT}
+      - (pg_settings_reserved_connections{SELECT} or 0 * pg_settings_max_connections{SELECT})) > THRESHOLD
   summary: is running out of connections on WHERE
   effect: WHERE uses [[ printf "%.0f" $value ]] % of max_connections. At the limit new clients are refused. End idle sessions, or raise it.
   topics: [database]
