@@ -65,7 +65,7 @@ class Measure:
         do()
 
     def files_timeout(self, seconds):
-        """The timeout for a changed ConfigMap or Secret to take effect. A quick run saves the kubelet's sync period, and does not allow for it."""
+        """The timeout for a changed ConfigMap or Secret to take effect. A quick run triggers the kubelet's sync, so it gets 60 s less."""
         if not self.quick:
             return seconds
         self.world.sync_files()

@@ -95,7 +95,7 @@ class Story:
             w.kubectl("annotate", "secret", *due, "--overwrite", "mainstay.io/renew-at=0")
             w.kubectl("create", "job", f"renew-{step}", f"--from=cronjob/{w.release}-renew")
             w.kubectl("wait", f"job/renew-{step}", "--for=condition=Complete", "--timeout=200s", timeout=210)
-            w.kubectl("annotate", "pods", *before, "--overwrite", f"test/sync={step}")  # or the kubelet takes up to 90 s
+            w.sync_files()
             self.wait("the agents have the files",
                       lambda step=step: all(w.kubectl("logs", pod, "-c", "mainstay").count("certificates were read again") >= step for pod in before))
         self.assertFalse({self.secret(name)["tls.key"] for name in (agents, servers)} & set(former))

@@ -8,6 +8,7 @@ import unittest
 
 import asking
 import build
+import helmcase
 import layout
 
 
@@ -38,4 +39,5 @@ class Grafana(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    helmcase.helms()  # without one, the suite is skipped
     unittest.main()
