@@ -20,13 +20,14 @@ MonoTime In(Duration d) { return BootClock().Now() + d; }
 
 class HttpClientTest : public ::testing::Test {
  protected:
-  std::unique_ptr<HttpClient> Client(const FakeServer& server, const std::string& host = "127.0.0.1") const {
+  std::unique_ptr<HttpClient> Client(const FakeServer& server, const std::string& host = "127.0.0.1",
+                                     Duration stall_timeout = HttpClient::Options{}.stall_timeout) const {
     Url url;
     url.scheme = "https";
     url.host = host;
     url.port = server.port();
     return std::make_unique<HttpClient>(HttpClient::Options{
-        .url = url, .context = *MakeClientContext(authority_.Pem(), "", ""), .stall_timeout = 300ms});
+        .url = url, .context = *MakeClientContext(authority_.Pem(), "", ""), .stall_timeout = stall_timeout});
   }
   const kube::Authority authority_{"ca"};
   const kube::KeyPair pair_ = authority_.Issue("server", "IP:127.0.0.1");
@@ -103,7 +104,7 @@ TEST_F(HttpClientTest, SilenceEndsBeforeTheDeadline) {
     c.Request();  // until the client has gone
   });
   const MonoTime start = BootClock().Now();
-  const auto answer = Client(server)->Send({}, In(1min));
+  const auto answer = Client(server, "127.0.0.1", 300ms)->Send({}, In(1min));
   EXPECT_TRUE(absl::IsDeadlineExceeded(answer.status())) << answer.status();
   EXPECT_LT(BootClock().Now() - start, 10s);
 }
