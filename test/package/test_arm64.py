@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """What is cross-built for arm64, under qemu: the image's programs through a failover, and the unit tests in which the architecture matters."""
+import concurrent.futures
 import json
+import os
 import re
 import sys
 import unittest
@@ -51,12 +53,17 @@ class Files(unittest.TestCase):
 
 
 class Units(unittest.TestCase):
+    @staticmethod
+    def emulated(name):
+        (program,) = (path for path in (BUILD / "test").rglob(name) if path.is_file())
+        return output("qemu-aarch64", "-L", SYSROOT, program, *OPTIONS, cwd=ROOT, timeout=600)
+
     def test_they_pass(self):
         output(ROOT / "dev", "build", "arm64", *UNITS, timeout=1800)
-        for name in UNITS:
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))))
+        for name, run in [(name, pool.submit(self.emulated, name)) for name in UNITS]:
             with self.subTest(name):
-                (program,) = (path for path in (BUILD / "test").rglob(name) if path.is_file())
-                passed = re.findall(r"\[  PASSED  \] ([1-9]\d*) test", output("qemu-aarch64", "-L", SYSROOT, program, *OPTIONS, cwd=ROOT, timeout=600))
+                passed = re.findall(r"\[  PASSED  \] ([1-9]\d*) test", run.result())
                 say(f"{name}: {passed[-1]} passed")
 
 
