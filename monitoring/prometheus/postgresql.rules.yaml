@@ -99,7 +99,7 @@ groups:
   - alert: MainstayConnectionsNearLimit
     annotations:
       description: |-
-        {{ or $labels.pod $labels.instance }} uses {{ printf "%.0f" $value }} % of max_connections. At the limit new clients are refused. End idle sessions, or raise it.{{ range printf `topk(12, mainstay_problem{namespace=%q, mainstay_io_cluster=%q, topic=~"database"})` $labels.namespace $labels.mainstay_io_cluster | query | sortByLabel "member" }}
+        {{ or $labels.pod $labels.instance }} uses {{ printf "%.0f" $value }} % of the connections that max_connections leaves to ordinary roles. At the limit new clients are refused. End idle sessions, or raise max_connections.{{ range printf `topk(12, mainstay_problem{namespace=%q, mainstay_io_cluster=%q, topic=~"database"})` $labels.namespace $labels.mainstay_io_cluster | query | sortByLabel "member" }}
         {{ .Labels.member }}: {{ .Labels.text }}{{ end }}
         Run `mainstay status --check=all`.
       runbook: Mainstay's manual, page Runbooks, section MainstayConnectionsNearLimit

@@ -140,7 +140,7 @@ NOT_COPYING, NOT_WAITING and NOT_EXPECTED leave out the cluster, the members and
     / sum by (CLUSTER, pod, instance) (pg_settings_max_connections{SELECT} - pg_settings_superuser_reserved_connections{SELECT}
       - (pg_settings_reserved_connections{SELECT} or 0 * pg_settings_max_connections{SELECT})) > THRESHOLD
   summary: is running out of connections on WHERE
-  effect: WHERE uses [[ printf "%.0f" $value ]] % of max_connections. At the limit new clients are refused. End idle sessions, or raise it.
+  effect: WHERE uses [[ printf "%.0f" $value ]] % of the connections that max_connections leaves to ordinary roles. At the limit new clients are refused. End idle sessions, or raise max_connections.
   topics: [database]
   run: status --check=all
 - alert: MainstayConnectionsNearLimit
