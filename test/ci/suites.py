@@ -89,7 +89,8 @@ class Table:
         times: dict[str, list[float]] = {}
         for line in durations.read_text(encoding="utf-8").splitlines():
             entry = json.loads(line)
-            times.setdefault(entry["word"], []).append(entry["seconds"])
+            word = re.sub(rf"^({parts.SERVERS}:)integration_", r"\1", entry["word"])  # both spellings run the suite
+            times.setdefault(word, []).append(entry["seconds"])
         before = self.path.read_text(encoding="utf-8").splitlines()
         after = []
         for line in before:

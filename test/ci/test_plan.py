@@ -169,6 +169,11 @@ class Choice(Scratch):
         self.assertEqual([line.split() for line in self.table.record(path, True)], [["prepare:api", "own", "90*"], ["api:kube_two", "own", "90*"]])
         self.assertEqual([row.paths for row in suites.Table(self.table.path).rows], [row.paths for row in self.table.rows])
 
+    def test_a_suite_that_ran_under_its_full_name_is_recorded(self):
+        path = self.folder / "durations"
+        suites.keep_durations(path, {"postgresql=18:integration_narrow": 7})
+        self.assertEqual([line.split()[:3] for line in self.table.record(path, False)], [["integration_narrow", "postgresql=18", "7"]])
+
     def test_a_wrong_row_is_refused(self):
         for row, why in (("integration_new debian <60\n", "needs the paths"), ("integration_new 18 <60\n  lib/\n", "not of the form")):
             self.assertRaisesRegex(parts.Unknown, why, suites.Table, self.write("wrong.txt", SMALL + row))
