@@ -32,15 +32,18 @@ void Losses::Observe(const election::State& state, MonoTime now, int64_t unix_ms
   // A cluster that follows acknowledges no writes, so its failovers lose none.
   if (r.site.following) term_ = Term();
   if (r.site.following) return;
-  const bool was_cluster = std::exchange(has_cluster_, !r.cluster_id.empty());
+  // Without a base it has never opened for writes, and its bootstrap may still be given up.
+  if (!r.cluster_id.empty() && r.base != 0) knew_cluster_ = true;
   if (r.holder_name == state.set->self.name) {
     // It bootstraps in place of a cluster that it knew: the loss is of all members, so it names none.
-    if (was_cluster && !has_cluster_)
+    if (r.cluster_id.empty() && std::exchange(knew_cluster_, false)) {
+      term_.all_lost = true;
       Add({.found = "takeover",
            .unix_ms = unix_ms,
            .epoch = r.epoch,
            .leader = r.holder_name,
            .restored_from = restore_cluster_});
+    }
     return;
   }
   if (r.epoch != term_.epoch || r.holder_name != term_.holder) {
@@ -98,6 +101,7 @@ void Losses::Rejoined(const election::State& state, const engine::Details& detai
 void Losses::Opened(const election::State& state, const election::EngineDone& done, int64_t unix_ms) {
   const Term term = std::exchange(term_, Term());
   if (term.epoch != 0 && !term.handed_over) ++view_.failovers;
+  if (term.all_lost) return;
   // The data from before a major upgrade lack all writes since, and their positions are of another log.
   const bool undone = state.view != nullptr && state.view->upgrade.step == election::Upgrade::Step::kUndone &&
                       state.view->upgrade.since > term.epoch;

@@ -42,12 +42,13 @@ class Losses {
     election::Name holder;
     bool acknowledged_alone = false;  // durability async
     bool handed_over = false;         // its log's end is known
+    bool all_lost = false;            // already reported, with all other data
     uint64_t reported = 0;            // the furthest position that its holder reported
     int64_t heard_ms = 0;             // when its stream was last heard here
   };
   std::string restore_cluster_;
   Term term_;
-  bool has_cluster_ = false;  // the last record named one
+  bool knew_cluster_ = false;  // one that has opened, and whose loss this member has not reported
   uint64_t rejoins_reported_ = 0;
   rpc::LossesView view_;
   std::vector<rpc::LossView> new_;

@@ -168,6 +168,7 @@ TEST_F(LossesTest, AnEmptyClusterInPlaceOfAKnownOneIsOneLoss) {
   Observe();
   EXPECT_TRUE(losses_.TakeNew().empty()) << "the first bootstrap loses nothing";
   record_.cluster_id = "7";
+  record_.base = 6;
   Observe();
   record_.cluster_id.clear();
   Observe();
@@ -175,6 +176,61 @@ TEST_F(LossesTest, AnEmptyClusterInPlaceOfAKnownOneIsOneLoss) {
   ASSERT_EQ(losses_.view().newest.size(), 1u);
   EXPECT_EQ(losses_.view().newest[0].from, "");
   EXPECT_EQ(losses_.view().newest[0].leader, "b");
+}
+
+// `status` shows the newest loss, and a failover's would suggest that only the last writes are gone.
+TEST_F(LossesTest, AFormerReplicaThatBeginsAnewReportsOnlyTheLossOfAllData) {
+  record_.cluster_id = "7";
+  record_.base = 6;
+  Observe();
+  record_.holder_name = "b";
+  record_.epoch = 7;
+  record_.cluster_id.clear();
+  Observe();
+  record_.cluster_id = "8";
+  Observe();
+  Open(0);
+  ASSERT_EQ(losses_.view().newest.size(), 1U);
+  EXPECT_EQ(losses_.view().newest[0].from, "");
+  EXPECT_EQ(losses_.view().failovers, 1U);
+
+  record_.holder_name = "a";
+  record_.epoch = 8;
+  Observe();
+  Open(0);
+  ASSERT_EQ(losses_.view().newest.size(), 2U) << "a later failover is reported again";
+  EXPECT_EQ(losses_.view().newest[1].from, "a");
+}
+
+TEST_F(LossesTest, AMemberThatFinishesAnInterruptedBootstrapReportsTheLossOfAllData) {
+  record_.cluster_id = "7";
+  record_.base = 6;
+  Observe();
+  record_.holder_name = "c";
+  record_.epoch = 7;
+  record_.cluster_id.clear();
+  Observe();
+  EXPECT_TRUE(losses_.view().newest.empty());
+  record_.holder_name = "b";
+  record_.epoch = 8;
+  Observe();
+  Open(0);
+  ASSERT_EQ(losses_.view().newest.size(), 1U);
+  EXPECT_EQ(losses_.view().newest[0].from, "");
+  EXPECT_EQ(losses_.view().newest[0].leader, "b");
+}
+
+TEST_F(LossesTest, AFirstBootstrapThatIsGivenUpBeforeItOpensLosesNothing) {
+  for (const char* first : {"a", "b"}) {
+    record_.holder_name = first;
+    record_.cluster_id = "7";
+    Observe();
+    record_.cluster_id.clear();
+    Observe();
+    record_.holder_name = "b";
+    Observe();
+    EXPECT_TRUE(losses_.TakeNew().empty()) << first;
+  }
 }
 
 TEST_F(LossesTest, RejoinLossesAreReportedOnce) {
