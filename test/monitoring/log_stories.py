@@ -7,6 +7,7 @@ import re
 import signal
 import subprocess
 import sys
+import time
 import urllib.error
 import urllib.request
 
@@ -185,10 +186,11 @@ def postgresql():
         camera.wait("28P01", count=TRIES)
         yield camera.scene("wrong passwords", refused_logins=["password authentication failed"] * TRIES)
 
-        def refused():
+        # A line follows its answer, so each is awaited, or the last would fall into the next scene.
+        for count in range(1, TRIES + 1):
+            time.sleep(1.1)  # the agent audits one refusal a second
             assert request(p.http_port, "/restart", "web", "wrong") == 401
-            return sum(b'"http.denied"' in line for line in camera.lines()) >= TRIES
-        c.wait("refused requests", refused, BOUND, 1.1)
+            camera.wait('"http.denied"', count=count)
         yield camera.scene("wrong passwords at the agent", refused_logins=["http.denied..."])
 
         frozen = freeze_agent(c, camera)
