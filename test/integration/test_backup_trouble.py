@@ -235,7 +235,8 @@ class DamagedStandby(Trouble):
 
     def test_the_next_member_is_read(self):
         standby = next(m for m in self.c.members if m is not self.m)
-        self.m.sql("CREATE TABLE orders AS SELECT id, md5(id::text) FROM generate_series(1, 200000) AS id", timeout=60)
+        # VACUUM would send the standby whole pages, and so repair the damage.
+        self.m.sql("CREATE TABLE orders WITH (autovacuum_enabled = off) AS SELECT id, md5(id::text) FROM generate_series(1, 200000) AS id", timeout=60)
         for m in (self.m, standby):
             self.c.standbys_have(self.m)
             m.superuser("CHECKPOINT")

@@ -121,7 +121,8 @@ class WithFaults(Faults, Postgresql):
 
     def test_damaged_page(self):
         primary, m = self.c.wait_ready(), self.replicas()[0]
-        primary.superuser("CREATE TABLE pages AS SELECT generate_series(1, 1000)")
+        # ANALYZE sets hint bits, for which the primary sends whole pages: they would repair the damage.
+        primary.superuser("CREATE TABLE pages WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 1000)")
         path = os.path.join(m.data_dir, primary.superuser("SELECT pg_relation_filepath('pages')"))
         primary.superuser("CHECKPOINT")
         self.c.standbys_have(primary)
