@@ -59,6 +59,21 @@ def commits_since(base: str, root: pathlib.Path) -> tuple[list[str], str]:
     return git(root, "rev-list", f"{base}..HEAD", "--"), f"since {base}" + (f"; commits that only it has do not count: {len(ahead)}" if ahead else "")
 
 
+def commits_of_code(root: pathlib.Path) -> list[str]:
+    return git(root, "rev-list", "--first-parent", "HEAD", *CODE) or git(root, "rev-parse", "HEAD")
+
+
+def window(newest: str, root: pathlib.Path) -> list[str]:
+    """The commits that count without a base, the oldest last."""
+    begin = int(git(root, "show", "-s", "--format=%ct", newest)[0]) - WINDOW
+    return git(root, "rev-list", "--first-parent", f"{newest}..HEAD") + git(root, "rev-list", "--first-parent", f"--max-age={begin}", newest)
+
+
+def default_base(root: pathlib.Path = ROOT) -> str:
+    """The commit before the window; or its oldest, if the clone has none before."""
+    return git(root, "rev-list", "--first-parent", "--max-count=2", window(commits_of_code(root)[0], root)[-1])[-1]
+
+
 def since(base: str | None, root: pathlib.Path = ROOT) -> Changes:
     """Commit by commit, so that a change and its revert do not cancel each other."""
     def files(commits: list[str], *paths: str, merges: str = "first-parent") -> set[str]:
@@ -73,13 +88,12 @@ def since(base: str | None, root: pathlib.Path = ROOT) -> Changes:
 
     shallow = git(root, "rev-parse", "--is-shallow-repository") == ["true"]
     cut = git(root, "rev-list", "--max-parents=0", "HEAD") if shallow else []  # these seem to add every file
-    code = git(root, "rev-list", "--first-parent", "HEAD", *CODE) or git(root, "rev-parse", "HEAD")
+    code = commits_of_code(root)
     if base and base.strip("0"):  # CI systems give zeros for the first push of a branch
         commits, about = commits_since(base, root)
         committed = files(commits, merges="combined")  # what a merge took over from the base is no change
     else:
-        begin = int(git(root, "show", "-s", "--format=%ct", code[0])[0]) - WINDOW
-        commits = git(root, "rev-list", "--first-parent", f"{code[0]}..HEAD") + git(root, "rev-list", "--first-parent", f"--max-age={begin}", code[0])
+        commits = window(code[0], root)
         committed, about = files(commits), f"since four hours before {code[0][:8]}"
     if set(cut) & set(commits):
         about += "; this clone is shallow, so the changes of its oldest commit and of earlier ones are unknown (`git fetch --deepen 50` gets more)"

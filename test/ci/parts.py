@@ -58,7 +58,7 @@ PARTS = {part.name: part for part in (
     Part("tidy", "the house rules, the manual's site, and the installed library as a stranger uses it", 900, kind("tidy")),
     Part("servers", "real servers: a failover and a switchover of each engine, a restore, released data", 1800, kind("servers", jobs=CORES + 1)),
     Part("helm", "the charts, rendered and in a real API server", 1200, kind("helm", jobs=CORES + 1), ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)),
-    Part("lint", "each header compiled alone, and clang-tidy on the C++ that the commit changed", 3000,
+    Part("lint", "each header compiled alone, and clang-tidy on the C++ that changed", 3000,
          (build("quick", "headers_alone"), (DEV, "lint", "--clang-tidy"))),
     Part("release", "the programs as they are shipped, through the demo's tour and the agent's budgets", 2400,
          (build("release", *AGENT), ctest("release", "-R", labels("integration_tour", "integration_.*_budgets"))), needs=()),

@@ -207,6 +207,12 @@ class History(Scratch):
         for wrong in ("HEAD~9", "HEAD~1...HEAD", "--all"):
             self.assertRaisesRegex(parts.Unknown, f"'{wrong}' is no commit here", self.since, wrong)
 
+    def test_clang_tidy_gets_the_base_of_the_same_four_hours(self):
+        self.commit("docs/README.md", 12)
+        self.assertEqual(self.since(changes.default_base(self.folder))[0], ["c", "d", "docs/README.md"])
+        self.git("clone", "--depth=2", self.folder.as_uri(), "clone")
+        self.assertEqual([changes.default_base(self.folder / "clone")], changes.git(self.folder, "rev-parse", "HEAD~1"))
+
     def test_a_wrong_clock_does_not_hide_the_change(self):
         self.commit("docs/README.md", 0)
         self.assertEqual(self.since(), (["c", "d", "docs/README.md"], ["d"], 4))

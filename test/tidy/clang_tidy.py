@@ -19,6 +19,9 @@ import sys
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.append(os.path.join(ROOT, "test", "ci"))
+import changes
+
 TOOL = "/usr/bin/clang-tidy"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.M)
 PER_FILE = 300  # seconds
@@ -139,7 +142,7 @@ def main():
     parser.add_argument("--budget", type=int, default=0, help="start no file after so many seconds (0: all files)")
     parser.add_argument("--all", action="store_true", help="forget what was clean")
     base = os.environ.get("MAINSTAY_BASE", "")  # CI systems give zeros for the first push of a branch
-    parser.add_argument("--since", default=base if base.strip("0") else "HEAD~1", metavar="COMMIT")
+    parser.add_argument("--since", default=base if base.strip("0") else None, metavar="COMMIT")
     parser.add_argument("--whole", action="store_true", help="all files, changed or not")
     parser.add_argument("paths", nargs="*", help="all files below these")
     options = parser.parse_args()
@@ -154,7 +157,7 @@ def main():
     entries = [e for e in entries if e["file"].startswith(ROOT + "/") and not e["file"].startswith(build + "/")
                and e["file"].endswith(".cc") and "/cmake/" not in e["file"] and any((e["file"] + "/").startswith(w + "/") for w in wanted)]
     if not (options.whole or options.paths):
-        changed = changed_lines(options.since)
+        changed = changed_lines(options.since or changes.default_base())
         if changed is None:
             sys.exit(f"clang-tidy: git does not know {options.since}; fetch more of the history, or name a commit with --since or $MAINSTAY_BASE")
         entries = only_changed(entries, changed, build)
