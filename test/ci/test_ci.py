@@ -216,6 +216,13 @@ class Commits(Scratch):
         self.commit(a='// A.\n#include "a.h"\nint a;\n')
         self.assertEqual(clang_tidy.changed_lines("HEAD~1", self.folder), {"a.cc": [[1, 1]]})
 
+    def test_clang_tidy_takes_the_files_of_the_last_commit_first(self):
+        sources = [{"file": str(parts.ROOT / name)} for name in ("test/unit/backup/transfers_test.cc", "lib/elector/kube_elector.cc")]
+        last = {"include/mainstay/elector.h": [[1, 2]]}
+        entries = clang_tidy.only_changed(sources, {**last, "test/unit/backup/transfers_test.cc": [[1, 2]]}, self.folder)
+        self.assertEqual([(os.path.basename(entry["file"]), entry["earlier"]) for entry in clang_tidy.last_commit_first(entries, last)],
+                         [("kube_elector.cc", False), ("transfers_test.cc", True)])
+
     def test_clang_tidy_sees_every_kind_of_header_and_names_what_it_cannot_see(self):
         sources = [{"file": str(parts.ROOT / name)} for name in ("lib/elector/kube_elector.cc", "test/unit/backup/transfers_test.cc")]
         changed = {name: [[1, 2]] for name in ("include/mainstay/elector.h", "test/waits.h", "examples/worker/main.cc")}

@@ -1,5 +1,5 @@
 # A fuzzer for each parser of bytes from outside: a header with what one input does to it, a libFuzzer target for clang
-# (MAINSTAY_FUZZ; `./dev fuzz`), and a replay of its corpus and of mutations, which CI runs under AddressSanitizer and UBSan.
+# (MAINSTAY_FUZZ; `./dev fuzz`), and a replay of its corpus and of mutations, which `./dev test asan` runs under the sanitizers.
 #
 #   mainstay_fuzzer(record DEPS mainstay::election)                 record_fuzz.cc -> fuzz_record, seeds in corpus/record
 #   mainstay_fuzzer(yaml SOURCE inputs_fuzz.cc DEFINE FUZZ_WHAT=FuzzYaml DEPS ...)

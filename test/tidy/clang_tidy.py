@@ -25,6 +25,7 @@ import changes
 TOOL = "/usr/bin/clang-tidy"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.M)
 PER_FILE = 300  # seconds
+EARLIER = 300  # seconds for what only the commits before the last changed: four hours can hold more files than CI has time for
 
 
 def our_text(path, build, seen):
@@ -135,6 +136,12 @@ def only_changed(entries, changed, build):
     return out
 
 
+def last_commit_first(entries, last):
+    """Marks those that are about none of the files in `last`."""
+    marked = [{**entry, "earlier": not any(line["name"] in last for line in json.loads(entry["filter"]))} for entry in entries]
+    return sorted(marked, key=lambda entry: entry["earlier"])
+
+
 def main():
     parser = argparse.ArgumentParser(description="clang-tidy over the files of a build, remembering what was clean.")
     parser.add_argument("--build", required=True)
@@ -157,10 +164,11 @@ def main():
     entries = [e for e in entries if e["file"].startswith(ROOT + "/") and not e["file"].startswith(build + "/")
                and e["file"].endswith(".cc") and "/cmake/" not in e["file"] and any((e["file"] + "/").startswith(w + "/") for w in wanted)]
     if not (options.whole or options.paths):
-        changed = changed_lines(options.since or changes.default_base())
+        since = options.since or "HEAD~1"
+        changed = changed_lines(since)
         if changed is None:
-            sys.exit(f"clang-tidy: git does not know {options.since}; fetch more of the history, or name a commit with --since or $MAINSTAY_BASE")
-        entries = only_changed(entries, changed, build)
+            sys.exit(f"clang-tidy: git does not know {since}; fetch more of the history, or name a commit with --since or $MAINSTAY_BASE")
+        entries = last_commit_first(only_changed(entries, changed if options.since else changed_lines(changes.default_base()), build), changed)
     todo = []
     for entry in entries:
         entry["key"] = os.path.join(cache, key(entry, build, config))
@@ -170,7 +178,8 @@ def main():
     start, failed, left, done = time.monotonic(), 0, 0, 0
 
     def run(entry):
-        if options.budget and time.monotonic() - start > options.budget:
+        budget = options.budget or (EARLIER if entry.get("earlier") else 0)
+        if budget and time.monotonic() - start > budget:
             return entry, None
         return entry, check(entry)
 
@@ -178,6 +187,7 @@ def main():
         for entry, verdict in pool.map(run, todo):
             name = os.path.relpath(entry["file"], ROOT)
             if verdict is None:
+                print(f"left out: clang-tidy on {name}: its time was over; `./dev lint --clang-tidy` goes on with it", flush=True)
                 left += 1
                 continue
             done += 1
