@@ -11,7 +11,7 @@ DEV = str(ROOT / "dev")
 CORES = len(os.sched_getaffinity(0))
 # Labels of ctest. A test without any of them is of the kind `unit`.
 KINDS = ("tidy", "servers", "helm", "api", "pods", "faults", "platform", "volumes", "sites", "major", "publish", "tutorial", "storages", "versions", "scale",
-         "deb", "debian13", "sanitized", "long")
+         "deb", "deb13", "debian13", "sanitized", "long")
 SERVERS = r"\w+=[\d.]+(?:\+\w+=[\d.]+)*"  # postgresql=18+redis=8.8
 CANNOT = 3  # the exit status of what this machine cannot do
 
@@ -49,6 +49,7 @@ API_PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kubectl", "helm")
 AGENT = ("mainstay", "mainstay-shim")
 BROWSER = ((DEV, "setup", "--browser"),)
 PODS_OF_DEFAULTS = ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18", "redis-8.8", "rabbitmq-4.2"))
+FOR_THE_PACKAGE = ((DEV, "setup", "--deb"), build("release", *AGENT), (DEV, "kube", "build", "--fetch", *API_PROGRAMS))
 IN_A_BROWSER = {"integration_page", "manual_browser", "integration_dashboards_perses"}
 PARTS = {part.name: part for part in (
     Part("format", "clang-format, and the linters of new scripts", 600, ((DEV, "lint", "--format", "--scripts"),), needs=()),
@@ -91,7 +92,9 @@ PARTS = {part.name: part for part in (
     Part("tutorial", "the commands of docs/TUTORIAL.md, from a registry to a restore in pods", 2400, (ctest("release", "-L", labels("tutorial")),),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18")), needs=()),
     Part("deb", "the Debian package: lintian, and its units on fresh machines", 3600, (ctest("release", "-L", labels("deb"), jobs=1),),
-         ((DEV, "setup", "--deb"), build("release", *AGENT), (DEV, "kube", "build", "--fetch", *API_PROGRAMS)), needs=()),
+         FOR_THE_PACKAGE, needs=()),
+    Part("deb13", "the package for Debian 13, compiled there, and its units on fresh machines", 3600, (ctest("release", "-L", labels("deb13")),),
+         (*FOR_THE_PACKAGE, ("env", "MAINSTAY_BUILD=build/release", "MAINSTAY_DEBIAN=debian13", sys.executable, "test/deb/debs.py")), needs=()),
     Part("debian13", "the README's two commands on a fresh Debian 13, with no new warning of its compiler", 6600, kind("debian13"), ((DEV, "setup", "--deb"),)),
     Part("long", "all the other suites on real servers", 4 * 3600, kind("long"), BROWSER),
 )}
