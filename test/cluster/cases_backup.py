@@ -74,10 +74,13 @@ def all_lost(w, m):
     w.helm("upgrade")
     w.wait("a base backup is there", lambda: any(a["backups"] for a in _listed(w)["archives"]), 240, 1)
     w.wait("a logical dump is there", lambda: _listed(w).get("dumps"), 240, 1)
-    tar = next(content for name, (content, _) in sorted(storage.objects.items()) if name.endswith("/base-000001.tar.zst"))
-    if subprocess.run(["zstd", "-dc"], input=tar, capture_output=True, check=True, timeout=60).stdout.startswith(b"backup_label"):
-        m.problem("the server sent the backup's files: the agent's container does not see them")  # only BASE_BACKUP begins with the label
+    w.kubectl("rollout", "status", f"statefulset/{w.release}", "--timeout=240s", timeout=250)
     w.wait_well()
+    # The first one began during the rollout, when the standby may be an old pod that the primary's agent reads over the network.
+    w.kubectl("exec", w.primary(), "-c", "mainstay", "--", "mainstay", "backup", "--full", timeout=120)
+    tar, _ = storage.objects[max(name for name in list(storage.objects) if name.endswith("/base-000001.tar.zst"))]
+    if subprocess.run(["zstd", "-dc"], input=tar, capture_output=True, check=True, timeout=60).stdout.startswith(b"backup_label\0"):
+        m.problem("the server sent the backup's files: the agent's container does not see them")  # only BASE_BACKUP begins with the label
     _drill(w, m)
     m.begin_again()
     time.sleep(25)  # several times backup.lag
