@@ -7,6 +7,8 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
+import time
 import unittest
 
 from archive_case import PUBLIC, ArchivingCluster, RestoredServer, as_user, restore_by_hand
@@ -146,6 +148,45 @@ class Incremental(IncrementalCase):
         server = RestoredServer(self.c, target)
         self.assertEqual(content(server.sql, ["later"]), expected)
         self.end(server, target)
+
+    def test_a_backup_that_begins_during_a_full_one(self):
+        """It will be the newest, so it must not need the former chain: `--full` is the remedy for a damaged one."""
+        primary = self.c.primary()
+        self.back_up(primary, "--full")
+        time.sleep(1)  # ids are in order only by the second
+        with self.c.holding("PUT", "/done.json") as reached:
+            full = self.enterContext(primary.begin_archive("backup", "--full"))
+            self.assertTrue(reached.wait(BOUND))
+            time.sleep(1)
+            out = self.back_up(primary)
+        self.assertEqual(full.wait(BOUND), 0)
+        (replacing, _), (_, parent) = self.listed()[-2:]
+        self.assertIsNone(parent)
+        self.assertIn(f"It is a full backup: another full backup, {replacing},", out)
+
+    def test_an_increment_that_begins_before_a_full_backup_has_stored_a_part(self):
+        """It starts over, and builds on that one."""
+        primary, storage = self.c.primary(), self.c.storage.storage
+        self.back_up(primary, "--full")
+        before = self.listed()
+        time.sleep(1)  # ids are in order only by the second
+        full_begun, increment_begun, full_ended = (threading.Event() for _ in range(3))
+
+        def hold(verb, path):
+            if verb == "PUT" and "/base/" in path:
+                reached, go_on = (increment_begun, full_ended) if "/increment/" in path else (full_begun, increment_begun)
+                reached.set()
+                go_on.wait(BOUND)
+        self.addCleanup(setattr, storage, "before", storage.before)
+        storage.before = hold
+        with primary.begin_archive("backup", "--full") as full:
+            self.assertTrue(full_begun.wait(BOUND))
+            time.sleep(1)
+            increment = self.enterContext(primary.begin_archive("backup"))
+        full_ended.set()
+        self.assertEqual((full.returncode, increment.wait(BOUND)), (0, 0))
+        (replacing, nothing), (_, parent) = self.listed()[len(before):]
+        self.assertEqual((nothing, parent), (None, replacing))
 
     def test_full_after_a_promotion(self):
         """No chain crosses a timeline; and a server that cannot tell what changed costs a full backup, not a failed one."""

@@ -12,8 +12,7 @@ class Backups(PrimaryCase):
     CHART, RELEASE, CLUSTER = "postgresql", "pg", ArchivingCluster
     VALUES = {"backup.url": "s3://backups/all", "backup.existingSecret": "keys", "backup.drill.schedule": "0 4 * * 0"}
     SETTINGS = {"BackupMissing": {"window": "6s"}, "DumpMissing": {"window": "6s"}, "ArchiveGap": {"window": "30s"}}
-    # All are full: an increment that begins during the remedy's full backup would build on the damaged one, and be the newest.
-    OPTIONS = {"n": 2, "interval": "1m", "overrides": {"postgresql/slot_wal_cap": "128MB", "backup/dumps": {"interval": "1m"}, "backup/full_interval": "0s"}}
+    OPTIONS = {"n": 2, "interval": "1m", "overrides": {"postgresql/slot_wal_cap": "128MB", "backup/dumps": {"interval": "1m"}}}
 
     def setUp(self):
         self.storage, self.seen = self.c.storage.storage, 0

@@ -145,6 +145,25 @@ absl::Status CheckChain(store::ObjectStore* store, const ArchiveInfo& archive, c
   return absl::OkStatus();
 }
 
+absl::Status CheckNoNewerChain(store::ObjectStore* store, const ArchiveInfo& archive,
+                               const BackupInfo& backup, const std::string& next, MonoTime deadline) {
+  const std::string base = archive.Folder() + "base/";
+  const std::vector<const BackupInfo*> chain = backup.Chain();
+  std::string full;
+  const auto look = [&](const store::ObjectInfo& object) {
+    const std::string id = object.name.substr(base.size(), object.name.find('/', base.size()) - base.size());
+    const auto is_it = [&id](const BackupInfo* link) { return link->id == id; };
+    if (IsId(id) && id > chain.front()->id && id < next && std::none_of(chain.begin(), chain.end(), is_it) &&
+        !absl::StartsWith(object.name, base + id + "/increment/"))
+      full = id;
+  };
+  // Not those that overlapped the chain's own, or a schedule shorter than a full backup would make no others.
+  const std::string after = base + NewId(chain.front()->ended_ms).substr(0, kIdTime);
+  MAINSTAY_RETURN_IF_ERROR(store->ListAll(base, after, look, deadline));
+  if (full.empty()) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat("another full backup, ", full, ", has begun a newer chain"));
+}
+
 absl::Status LeaveOutIncomplete(store::ObjectStore* store, Catalog* catalog) {
   for (ArchiveEntry& entry : catalog->archives) {
     if (entry.backups.empty()) continue;

@@ -97,6 +97,10 @@ absl::StatusOr<std::string> FindMissingPart(store::ObjectStore* store, const Arc
 // The same for the backup and those that it builds on. DataLoss names the object.
 absl::Status CheckChain(store::ObjectStore* store, const ArchiveInfo& archive, const BackupInfo& backup,
                         MonoTime deadline);
+// Aborted if a full backup, complete or not, began between the end of the chain's own and the id `next`. An
+// increment with that id would be the newest backup, and restores would go on using the replaced chain.
+absl::Status CheckNoNewerChain(store::ObjectStore* store, const ArchiveInfo& archive,
+                               const BackupInfo& backup, const std::string& next, MonoTime deadline);
 // Moves the backups that CheckChain would refuse to `damaged`, and takes the times for which a restore would
 // choose them out of the windows. Also takes out the times that a restore may try, but that are not sure. Takes
 // one listing for each archive.

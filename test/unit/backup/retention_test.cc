@@ -7,6 +7,7 @@
 
 #include "absl/strings/match.h"
 #include "lib/backup/postgres/restore_plan.h"
+#include "lib/backup/postgres/stored_backups.h"
 #include "lib/base/result.h"
 #include "test/unit/backup/retention_case.h"
 
@@ -102,6 +103,35 @@ TEST_F(RetentionTest, TheLastArchiveStaysThoughAFormerSeemsNewer) {
   const Catalog left = Read();
   ASSERT_EQ(left.archives.size(), 2u);
   EXPECT_TRUE(IsRestorable(left.archives[1], 0));
+}
+
+TEST_F(RetentionTest, NoIncrementContinuesAChainThatAFullBackupReplaces) {
+  const auto last = [this] { return Read().archives[0].backups.back(); };
+  const auto back_up = [this](bool completed, std::optional<BackupInfo> builds_on = std::nullopt) {
+    PassTime();
+    Backup(completed, builds_on ? &*builds_on : nullptr);
+  };
+  const auto check = [&](int64_t begins_ms) {
+    return CheckNoNewerChain(store_.get(), info_, last(), NewId(begins_ms), In(10s));
+  };
+  BeginArchive();
+  back_up(false);
+  back_up(true);
+  back_up(true, last());
+  back_up(false, last());
+  EXPECT_EQ(check(now_ + kHour), absl::OkStatus()) << "neither an earlier failure nor a failed increment";
+  back_up(false);
+  EXPECT_EQ(check(now_ + kHour).code(), absl::StatusCode::kAborted) << "it still runs";
+  EXPECT_EQ(check(now_ - kHour), absl::OkStatus()) << "the full backup will be the newest";
+  const BackupInfo former = last();
+  BackupInfo slow = *former.former;
+  slow.ended_ms = now_ + 1000;
+  EXPECT_EQ(CheckNoNewerChain(store_.get(), info_, slow, NewId(now_ + kHour), In(10s)), absl::OkStatus())
+      << "it only overlapped the chain's own full backup";
+  back_up(true);
+  EXPECT_EQ(check(now_ + kHour), absl::OkStatus());
+  back_up(true, former);
+  EXPECT_EQ(check(now_ + kHour).code(), absl::StatusCode::kAborted) << "as an earlier release left it";
 }
 
 // Answers some deletions otherwise.

@@ -245,12 +245,14 @@ absl::StatusOr<BackupInfo> MakeBackup::Begin(const ArchiveInfo& archive) {
       PlanNextBackup(complete, server, info.started_ms, options_.full_interval, info.keys);
   why_full_ = next.why_full;
   if (next.builds_on == nullptr) return info;
-  const absl::Status whole = CheckChain(store_, archive, *next.builds_on, BootClock().Now() + kPartPatience);
-  if (absl::IsDataLoss(whole)) {
-    why_full_ = std::string(whole.message());
+  absl::Status usable = CheckChain(store_, archive, *next.builds_on, BootClock().Now() + kPartPatience);
+  if (usable.ok())
+    usable = CheckNoNewerChain(store_, archive, *next.builds_on, info.id, BootClock().Now() + kPartPatience);
+  if (absl::IsDataLoss(usable) || absl::IsAborted(usable)) {
+    why_full_ = std::string(usable.message());
     return info;
   }
-  MAINSTAY_RETURN_IF_ERROR(whole);
+  MAINSTAY_RETURN_IF_ERROR(usable);
   info.builds_on = next.builds_on->id;
   info.former = std::make_shared<const BackupInfo>(*next.builds_on);
   info.block_bytes = static_cast<uint32_t>(server.block_bytes);
@@ -323,6 +325,10 @@ absl::Status MakeBackup::Complete(const ArchiveInfo& archive, const BackupInfo& 
       return absl::AbortedError(
           absl::StrCat("the backup ", b->id, ", which it needs, was deleted meanwhile"));
     MAINSTAY_RETURN_IF_ERROR(there);
+  }
+  if (info.former != nullptr) {  // again, since a full backup shows only once it has stored a part
+    MAINSTAY_RETURN_IF_ERROR(
+        CheckNoNewerChain(store_, archive, *info.former, info.id, BootClock().Now() + kPartPatience));
   }
   return store_->PutNew(folder + "done.json", store::Content::OfText(ToJson(info)),
                         BootClock().Now() + kPartPatience);
