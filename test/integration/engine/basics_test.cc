@@ -225,7 +225,7 @@ TEST(Basics, RolesAndFiles) {
             "2");
   EXPECT_EQ(a.Sql("SHOW data_checksums"), "on");
   EXPECT_EQ(a.Sql("SELECT count(*) FROM pg_hba_file_rules WHERE auth_method = 'trust'"), "0");
-  EXPECT_EQ(a.Sql("SELECT count(*) FROM pg_hba_file_rules WHERE error IS NOT NULL"), "0");
+  EXPECT_EQ(a.Sql("SELECT count(*) FROM pg_hba_file_rules WHERE error IS NOT NULL OR type IS NULL"), "0");
   // No superuser over the network, whatever the password.
   const auto passwords = ReadFile(c.root + "/passwords", 4096);
   ASSERT_OK(passwords);
