@@ -8,7 +8,11 @@ foreach(slice 1 2 3)
     LABELS faults TIMEOUT 1200 ALONE)
   mainstay_script_test(NAME cluster_redis_${slice} COMMAND run.py --engine redis --version 8.8 --quick --policies strict --slice ${slice}/3
     LABELS faults TIMEOUT 1200 ALONE)
-  mainstay_script_test(NAME cluster_rabbitmq_${slice} COMMAND run.py --engine rabbitmq --version 4.2 --quick --policies strict --slice ${slice}/3
+endforeach()
+set(numbers 1 2 3 4)
+set(slices 1/3 2/3 5/6 6/6)  # RabbitMQ's last cases are its longest
+foreach(number slice IN ZIP_LISTS numbers slices)
+  mainstay_script_test(NAME cluster_rabbitmq_${number} COMMAND run.py --engine rabbitmq --version 4.2 --quick --policies strict --slice ${slice}
     LABELS faults TIMEOUT 1200 ALONE)
 endforeach()
 foreach(story Postgresql Redis Rabbitmq WalVolume)
