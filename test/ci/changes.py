@@ -1,5 +1,6 @@
 """What git says has changed, and whose turn it is. Neither depends on the clock, so a commit always gets the same answer."""
 import ast
+import collections
 import dataclasses
 import pathlib
 import re
@@ -8,8 +9,9 @@ import subprocess
 from parts import ROOT, Unknown
 
 WINDOW = 4 * 3600
+TABLE = "test/ci/suites.txt"
 # A commit of only docs or durations moves neither the window nor the turn.
-CODE = ("--", ".", ":!docs", ":!*.md", ":!test/ci/suites.txt")
+CODE = ("--", ".", ":!docs", ":!*.md", f":!{TABLE}")
 SMALL = 20  # files. A larger commit is about several things.
 
 
@@ -21,6 +23,7 @@ class Changes:
     about: str
     commits: list[list[str]] = dataclasses.field(default_factory=list)  # the files of each small commit
     origins: dict[str, set[str]] = dataclasses.field(default_factory=dict)  # for each of `newest`, the files of those that wrote its changed lines
+    new_rows: set[tuple[str, str]] = dataclasses.field(default_factory=set)  # of the table: a suite, and the server that it did not run on before
 
 
 def git(root: pathlib.Path, *words: str, remedy: str = "`./dev test --turn 1` runs long suites without asking git") -> list[str]:
@@ -49,6 +52,17 @@ def blame(root: pathlib.Path, name: str, commit: str | None) -> set[str]:
     ranges = [f"-L{hunk[1]},+{max(1, int(hunk[2] or 1))}" for hunk in hunks]
     before = f"{commit}^" if commit else "HEAD"
     return {line[:40] for line in git(root, "blame", "-ls", "--root", "--no-ignore-revs-file", *ranges, before, "--", name)} if ranges else set()
+
+
+def new_rows(root: pathlib.Path, commits: list[str]) -> set[tuple[str, str]]:
+    """Of these commits and uncommitted work. A row with only another duration or other paths is not new."""
+    options = ("-U0", "--no-color", "--no-ext-diff", "--", TABLE)
+    diff = git(root, "diff", "HEAD", *options) + (git(root, "show", "--format=", "--diff-merges=off", *commits, *options) if commits else [])
+    added: collections.Counter[tuple[str, str]] = collections.Counter()
+    for line in diff:
+        if found := re.match(r"([+-])(\w\S*) +(\S+)", line):
+            added[found[2], found[3]] += 1 if found[1] == "+" else -1
+    return set(+added)
 
 
 def commits_since(base: str, root: pathlib.Path) -> tuple[list[str], str]:
@@ -106,4 +120,5 @@ def since(base: str | None, root: pathlib.Path = ROOT) -> Changes:
     origins = {name: {other for commit in blame(root, name, last) for other in small.get(commit, ())} for name in (newest if len(newest) <= SMALL else ())}
     # A shallow clone cannot count its commits: there the hash decides.
     turn = int(code[0][:7], 16) if shallow else len(code)
-    return Changes(committed | edited() | untracked(), newest | untracked(*CODE), turn, about, list(small.values()), origins)
+    return Changes(committed | edited() | untracked(), newest | untracked(*CODE), turn, about, list(small.values()), origins,
+                   new_rows(root, [commit for commit in commits if commit not in cut]))

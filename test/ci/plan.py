@@ -3,7 +3,7 @@ import dataclasses
 import hashlib
 import textwrap
 
-from changes import Changes
+from changes import TABLE, Changes
 from suites import Row, Table, Tree
 
 CI_MINUTES = 30
@@ -22,14 +22,14 @@ def of_changes(rows: list[Row], tree: Tree, changes: Changes) -> dict[Row, str]:
     A file has one vote, which its rows share: one that names it among n files gets 1/n as much as one that names it alone, and one whose
     test came with the very lines that changed gets SAME_LINES times as much. The newest change has at least as many votes as all earlier ones,
     which an earlier run may have seen. A tie goes to the row that covers less, and then by turns."""
-    covered = {row: tree.covered(row) for row in by_turns(rows, changes.turn)}
+    covered = {row: tree.covered(row) | ({TABLE: 1} if (row.suite, row.server) in changes.new_rows else {}) for row in by_turns(rows, changes.turn)}
     votes: dict[Row, dict[str, float]] = {row: {} for row in covered}
     for name in sorted(changes.files):
         weight = max(1, len(changes.files - changes.newest) / len(changes.newest)) if name in changes.newest else 1
         shares = {row: 1 / files[name] for row, files in covered.items() if name in files}
         if origins := changes.origins.get(name):
             shares |= {row: SAME_LINES for row in shares if origins & tree.tests(row)}
-        total = sum(share for row, share in shares.items() if not row.repeats)
+        total = sum(share for row, share in shares.items() if not row.repeats) or 1
         for row, share in shares.items():
             votes[row][name] = weight * share / total
     order = sorted((row for row in votes if votes[row]), key=lambda row: (row.repeats, -sum(votes[row].values()), len(covered[row])))

@@ -159,17 +159,21 @@ def parser() -> argparse.ArgumentParser:
     return p
 
 
+def base_of(o: argparse.Namespace) -> str | None:
+    return o.changed or os.environ.get("MAINSTAY_BASE")
+
+
 def long_suites(o: argparse.Namespace) -> plan.Plan:
     table = suites.Table()
     if o.all:
         return plan.make(table, dict.fromkeys(table.rows, ""), None, None)
     wanted, turn = {}, o.turn
     if o.changed is not None or turn is None:
-        found = changes.since(o.changed or os.environ.get("MAINSTAY_BASE"))
+        found = changes.since(base_of(o))
         say(f"files that changed: {len(found.files)}, {found.about}")
         tree = suites.Tree([*changes.all_files(), *found.files], commits=found.commits)
         wanted = plan.of_changes(table.rows, tree, found)
-        if others := sorted(found.files.difference(*map(tree.covered, wanted))):
+        if others := sorted(found.files.difference(*map(tree.covered, wanted), [changes.TABLE])):
             say(textwrap.shorten(f"of those, no long suite covers {len(others)}: {' '.join(others)}", 400, placeholder=" ..."))
         if o.ci and turn is None:
             turn = found.turn
@@ -210,13 +214,13 @@ def main() -> int:
     except parts.Unknown as unknown:
         p.error(str(unknown))
     if o.dry_run or not chosen:
-        say(f"{planned.left_out_text(o.changed)}\nparts to run: {' '.join(part.name for part in chosen) or 'none'}".strip())
+        say(f"{planned.left_out_text(base_of(o))}\nparts to run: {' '.join(part.name for part in chosen) or 'none'}".strip())
         return 0
     if o.changed:
         os.environ["MAINSTAY_BASE"] = o.changed  # for clang-tidy
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
-    return run_all(chosen, logs, journal.Journal(logs / "all.jsonl", o.resume) if o.all else None, planned.left_out_text(o.changed))
+    return run_all(chosen, logs, journal.Journal(logs / "all.jsonl", o.resume) if o.all else None, planned.left_out_text(base_of(o)))
 
 
 if __name__ == "__main__":

@@ -114,7 +114,7 @@ class Tree:
 
     def __init__(self, files: list[str], root: pathlib.Path = ROOT, commits: Sequence[list[str]] = ()):
         self.root, self.listing, self.commits = root, "\n".join(sorted(set(files))), commits
-        self.scripts = [name for name in files if name.endswith(".py") and (root / name).exists()]
+        self.scripts = [name for name in files if name.endswith(".py")]  # deleted ones too: who imports them breaks
         self.matching, self.imports = functools.cache(self._matching), functools.cache(self._imports)
 
     def _matching(self, path: str) -> list[str]:
@@ -122,8 +122,8 @@ class Tree:
 
     def _imports(self, script: str) -> set[str]:
         """Scripts extend sys.path as they like, so a module that is not beside the script stands for all of its name."""
-        out = set()
-        for package, names in IMPORT.findall((self.root / script).read_text(encoding="utf-8")):
+        out, path = set(), self.root / script
+        for package, names in IMPORT.findall(path.read_text(encoding="utf-8") if path.exists() else ""):
             for module in (package, *(f"{package}.{name}" for name in re.findall(r"(?:^|[,(])\s*([\w.]+)", names))):
                 ending = "/" + module.strip(".").replace(".", "/") + ".py"
                 beside = script.rpartition("/")[0] + ending
@@ -144,8 +144,9 @@ class Tree:
         scripts, tests = self.own_scripts(row), self.tests(row)
         sets += [[name] for name in scripts]
         together = [files for files in self.commits if not tests.isdisjoint(files)]
+        registrations = {name for script in scripts for name in self.matching(script.rpartition("/")[0] + "/CMakeLists.txt")}
         while more := {module for name in scripts for module in self.imports(name)} - scripts:
             scripts |= more
-        named = [(len(files), name) for files in (*sets, list(scripts)) for name in files]
+        named = [(len(files), name) for files in (*sets, [*scripts, *registrations]) for name in files]
         named += [(len(files), name) for files in together for name in files if not name.startswith("test/")]
         return {name: size for size, name in sorted(named, reverse=True)}

@@ -95,6 +95,11 @@ class TheTable(Scratch):
             self.assertIn(f"--engine {engine} --version {version} ", slices)
             self.assertIn(f"{image}-{version}", parts.PARTS["faults"].prepare[-1])
 
+    def test_a_new_input_of_a_fuzzer_is_replayed(self):
+        name = "test/fuzz/corpus/record/crash-1"
+        wanted = plan.of_changes(self.rows, suites.Tree([*self.files, name]), changes.Changes({name}, {name}, 0, ""))
+        self.assertIn("asan", [row.word for row in wanted])
+
     def test_the_command_line(self):
         def dry_run(*words):
             done = subprocess.run([sys.executable, parts.ROOT / "test/ci/run.py", "--dry-run", *words], capture_output=True, text=True, timeout=100, check=True)
@@ -113,7 +118,8 @@ class Choice(Scratch):
                    "test/tools/disks.py": "import case\n", "test/other/test_else.py": ""}
         for name, text in scripts.items():
             self.write(name, text)
-        self.tree = suites.Tree([*scripts, "lib/a.cc", "lib/b.cc", "lib/c.cc", "helm/x/one.yaml", "helm/x/two.yaml", "package/p"], self.folder)
+        self.tree = suites.Tree([*scripts, "test/integration/CMakeLists.txt", "lib/a.cc", "lib/b.cc", "lib/c.cc", "helm/x/one.yaml", "helm/x/two.yaml",
+                                 "package/p"], self.folder)
 
     def plan(self, *files, newest=(), turn=None, minutes=None):
         return plan.make(self.table, plan.of_changes(self.table.rows, self.tree, changes.Changes({*files, *newest}, set(newest), 0, "")), turn, minutes)
@@ -125,9 +131,19 @@ class Choice(Scratch):
         self.assertEqual(self.words("lib/a.cc"), ["postgresql=18:narrow", "integration_wide", "integration_narrow"])
         self.assertEqual(self.words("README.md", "test/other/test_else.py"), [])
 
-    def test_a_suite_covers_its_script_and_what_that_imports(self):
-        for name in ("test/integration/test_wide.py", "test/tools/disks.py"):
+    def test_a_suite_covers_its_script_what_that_imports_and_its_registration(self):
+        for name in ("test/integration/test_wide.py", "test/tools/disks.py", "test/integration/CMakeLists.txt"):
             self.assertEqual(self.words(name), ["integration_wide"])
+
+    def test_a_deleted_helper_selects_the_suites_that_import_it(self):
+        (self.folder / "test/tools/disks.py").unlink()
+        self.tree = suites.Tree(self.tree.listing.split("\n"), self.folder)
+        self.assertEqual(self.words("test/tools/disks.py"), ["integration_wide"])
+
+    def test_a_new_row_runs(self):
+        for server, word in (("postgresql=18", "postgresql=18:narrow"), ("debian", "integration_narrow")):
+            found = changes.Changes({changes.TABLE}, set(), 0, "", new_rows={("integration_narrow", server)})
+            self.assertEqual([row.word for row in plan.of_changes(self.table.rows, self.tree, found)], [word])
 
     def test_a_suite_covers_the_code_that_changed_together_with_its_script(self):
         self.tree.commits = [["package/p", "test/integration/test_wide.py", "test/other/test_else.py"], ["helm/x/two.yaml", "test/integration/case.py"]]
@@ -251,6 +267,15 @@ class History(Scratch):
     def test_docs_move_neither_the_window_nor_the_turn(self):
         self.commit("docs/README.md", 20)
         self.assertEqual(self.since(), (["c", "d", "docs/README.md"], ["d"], 4))
+
+    def test_a_row_is_new_on_another_server_but_not_with_another_duration(self):
+        for text in (SMALL, SMALL.replace("wide debian", "wide redis=8.8").replace("own 200", "own 201")):
+            self.write(changes.TABLE, text)
+            self.git("add", ".")
+            self.git("commit", "-m", "table", hour=7)
+        self.assertEqual(changes.since("HEAD~1", self.folder).new_rows, {("integration_wide", "redis=8.8")})
+        self.write(changes.TABLE, text + "integration_new own <60 lib/\n")
+        self.assertEqual(changes.since("HEAD", self.folder).new_rows, {("integration_new", "own")})
 
     def test_only_small_commits_tell_what_belongs_together(self):
         for count in (changes.SMALL + 1, 2):
