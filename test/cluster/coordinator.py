@@ -101,10 +101,12 @@ class Coordinator:
 
     # ---- breaking ----
     def leading(self):
-        """Name of the pod that makes changes, as their lock says."""
-        lock = self.w.bed.get("configmap", f"{RELEASE}-lock", NAMESPACE)["metadata"]["annotations"]
-        holder = json.loads(lock["control-plane.alpha.kubernetes.io/leader"])["holderIdentity"]
-        return next(p["metadata"]["name"] for p in self.pods() if holder.startswith(p["metadata"]["name"]))
+        """Name of the pod that makes changes, as their lock says. After a kill it names a pod that is gone, until the lease ends."""
+        def holding():
+            lock = self.w.bed.get("configmap", f"{RELEASE}-lock", NAMESPACE)["metadata"]["annotations"]
+            holder = json.loads(lock["control-plane.alpha.kubernetes.io/leader"])["holderIdentity"]
+            return next((p["metadata"]["name"] for p in self.pods() if holder.startswith(p["metadata"]["name"])), None)
+        return self.w.wait("a coordinator holds the lock", holding, 30)
 
     def kill(self):
         """The pod that makes changes is gone at once. Its name."""
