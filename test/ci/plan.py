@@ -1,12 +1,14 @@
 """Which long suites a run takes: those of the changed files, the most specific first, and then others by turns."""
 import dataclasses
 import hashlib
+import math
 import textwrap
 
 from changes import TABLE, Changes
 from suites import Row, Table, Tree
 
 CI_MINUTES = 30
+CI_END_MINUTES = 62  # of a whole run of 65: on a fresh machine, packages are installed before this clock starts
 SAME_LINES = 4
 
 
@@ -40,6 +42,21 @@ def of_changes(rows: list[Row], tree: Tree, changes: Changes) -> dict[Row, str]:
 class Plan:
     chosen: dict[Row, tuple[int, str]] = dataclasses.field(default_factory=dict)  # its seconds with what it prepares, and why it runs
     left_out: list[Row] = dataclasses.field(default_factory=list)
+    prepares: dict[Row, dict[str, int]] = dataclasses.field(default_factory=dict)
+    end: float = math.inf  # seconds after the run's start
+    started: list[Row] = dataclasses.field(default_factory=list)
+    late: list[Row] = dataclasses.field(default_factory=list)
+
+    def start(self, word: str, elapsed: float) -> bool:
+        """False for a chosen suite that would end too late, as after cold builds. The first runs in any case: it is the change's own."""
+        row = next((row for row in self.chosen if row.word == word), None)
+        if row is None:
+            return True
+        prepared = {name for earlier in self.started for name in self.prepares[earlier]}
+        seconds = row.seconds + sum(cost for name, cost in self.prepares[row].items() if name not in prepared)
+        fits = not self.started or elapsed + seconds <= self.end
+        (self.started if fits else self.late).append(row)
+        return fits
 
     def seconds(self) -> int:
         """Of CI's time."""
@@ -52,8 +69,9 @@ class Plan:
 
     def left_out_text(self, base: str | None = None) -> str:
         command = f"./dev test --changed {base or ''}".strip()
-        words = textwrap.wrap(" ".join(row.word for row in self.left_out), 150)
-        return "\n  ".join([f"suites that cover the change but did not fit: {len(self.left_out)}; `{command}` runs all", *words]) if words else ""
+        lists = {f"suites that cover the change but did not fit: {len(self.left_out)}; `{command}` runs all": self.left_out,
+                 f"chosen suites that did not run, as they would have ended too late: {len(self.late)}; `./dev test` takes these words": self.late}
+        return "\n".join("\n  ".join([title, *textwrap.wrap(" ".join(row.word for row in rows), 150)]) for title, rows in lists.items() if rows)
 
 
 def make(table: Table, wanted: dict[Row, str], turn: int | None, minutes: int | None) -> Plan:
@@ -65,6 +83,7 @@ def make(table: Table, wanted: dict[Row, str], turn: int | None, minutes: int | 
         seconds = row.seconds + sum(prepares[name] for name in prepares.keys() - prepared)
         if minutes is None or plan.seconds() + min(seconds, CI_MINUTES * 60) <= minutes * 60:
             plan.chosen[row] = (seconds, wanted.get(row, f"turn {turn}"))
+            plan.prepares[row] = prepares
             prepared |= prepares.keys()
         elif row in wanted:
             plan.left_out.append(row)

@@ -91,7 +91,7 @@ def run(part: Part, path: pathlib.Path) -> results.Results:
     return found
 
 
-def run_all(chosen: list[Part], logs: pathlib.Path, passed: journal.Journal | None = None, left_out: str = "") -> int:
+def run_all(chosen: list[Part], logs: pathlib.Path, passed: journal.Journal | None = None, planned: plan.Plan | None = None, base: str | None = None) -> int:
     """The exit status."""
     logs.mkdir(parents=True, exist_ok=True)
     begun, total, table, broken, causes = time.monotonic(), results.Results(), [], set(), []
@@ -100,6 +100,8 @@ def run_all(chosen: list[Part], logs: pathlib.Path, passed: journal.Journal | No
     for part in chosen:
         if broken & set(part.needs):
             total.skipped.append(f"{part.name}: the build failed")
+            continue
+        if planned and not planned.start(part.name, time.monotonic() - begun):
             continue
         log = logs / f"test-{part.name.replace(':', '-')}.log"
         entry = earlier = passed.earlier(part) if passed else None
@@ -124,7 +126,7 @@ def run_all(chosen: list[Part], logs: pathlib.Path, passed: journal.Journal | No
     for title, lines in (("outages over their goal", total.over_goal), ("skipped cases of suites that ran", total.skipped_cases), ("skipped", total.skipped)):
         if lines:
             say("\n  ".join([f"\n{title}", *lines]))
-    if left_out:
+    if planned and (left_out := planned.left_out_text(base)):
         say(f"\n{left_out}")
     say("\n".join([f"\n{'part':{width}} {'result':8} {'s':>5}", *table, f"{'total':{width + 9}} {time.monotonic() - begun:5.0f}"]))
     say(f"\n{len(total.passed)} passed, {len(total.failed)} failed, {len(total.skipped)} skipped; {len(total.skipped_cases)} single cases skipped")
@@ -216,11 +218,13 @@ def main() -> int:
     if o.dry_run or not chosen:
         say(f"{planned.left_out_text(base_of(o))}\nparts to run: {' '.join(part.name for part in chosen) or 'none'}".strip())
         return 0
+    if o.ci and not o.all and o.minutes is None:
+        planned.end = plan.CI_END_MINUTES * 60
     if o.changed:
         os.environ["MAINSTAY_BASE"] = o.changed  # for clang-tidy
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
-    return run_all(chosen, logs, journal.Journal(logs / "all.jsonl", o.resume) if o.all else None, planned.left_out_text(base_of(o)))
+    return run_all(chosen, logs, journal.Journal(logs / "all.jsonl", o.resume) if o.all else None, planned, base_of(o))
 
 
 if __name__ == "__main__":

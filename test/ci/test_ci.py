@@ -14,7 +14,9 @@ import unittest
 
 import journal
 import parts
+import plan
 import run
+import suites
 
 sys.path.append(str(parts.ROOT / "test" / "tidy"))
 import clang_tidy
@@ -56,15 +58,23 @@ class Scratch(unittest.TestCase):
 
 
 class Runner(Scratch):
-    def report(self, *chosen, passed=None):
+    def report(self, *chosen, passed=None, planned=None):
         with contextlib.redirect_stdout(io.StringIO()) as out:
-            return run.run_all(list(chosen), self.folder / "logs", passed), out.getvalue()
+            return run.run_all(list(chosen), self.folder / "logs", passed, planned), out.getvalue()
 
     def through_ctest(self, *classes, suites=()):
         (self.folder / "suite.py").write_text(SUITE)
         (self.folder / "CTestTestfile.cmake").write_text("".join(f"add_test({name} {sys.executable} suite.py -v {name})\n" for name in classes)
                                                          + "set_tests_properties(Hanging PROPERTIES TIMEOUT 1)\n")
         return self.report(parts.Part("some", "", 100, (("ctest", "--test-dir", str(self.folder)),), suites=suites))
+
+    def test_a_suite_that_would_end_too_late_is_named_and_not_started(self):
+        rows = [suites.Row(name, "own", 60) for name in ("first_suite", "second_suite")]
+        planned = plan.Plan({row: (60, "") for row in rows}, prepares={row: {} for row in rows}, end=30)
+        chosen = [parts.Part(row.word, "", 100, (("touch", str(self.folder / row.word)),)) for row in rows]
+        status, out = self.report(*chosen, planned=planned)
+        self.assertEqual((status, [path.name for path in self.folder.glob("*_suite")]), (0, ["first_suite"]))
+        self.assertRegex(out, "too late: 1; .*\n  second_suite\n")
 
     def test_skipped_suites_and_cases_are_counted_and_named(self):
         status, out = self.through_ctest("Some", "Nothing", "Refusing")

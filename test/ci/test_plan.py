@@ -173,6 +173,14 @@ class Choice(Scratch):
         self.assertEqual(self.words("lib/a.cc", minutes=17), ["postgresql=18:narrow", "integration_narrow"])
         self.assertIn("--changed main` runs all\n  integration_wide", self.plan("lib/a.cc", minutes=17).left_out_text("main"))
 
+    def test_only_the_first_suite_may_end_late(self):
+        planned = self.plan("lib/a.cc", "lib/b.cc", "helm/x/one.yaml")
+        planned.end = 1000
+        for word, elapsed, starts in (("unit", 2000, True), ("postgresql=18:narrow", 2000, True), ("api:kube_one", 201, False),
+                                      ("api:kube_two", 201, False), ("integration_wide", 400, True)):
+            self.assertEqual(planned.start(word, elapsed), starts, word)
+        self.assertRegex(planned.left_out_text(), "too late: 2; .*\n  api:kube_one api:kube_two$")
+
     def test_turns_get_what_is_left(self):
         self.assertEqual(self.words("lib/c.cc", turn=3, minutes=24), ["integration_wide", "api:kube_one"])
         self.assertEqual(self.words("package/p", turn=3, minutes=30), ["integration_huge"])
