@@ -217,6 +217,13 @@ function(mainstay_test)
   endif()
 endfunction()
 
+# Every script test can import the package `harness`, and only that: the programs that it starts inherit PYTHONPATH, and with all of
+# test/integration there, conda would take our conda.py for itself.
+if(MAINSTAY_TESTS)
+  file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/python)
+  file(CREATE_LINK ${PROJECT_SOURCE_DIR}/test/integration/harness ${CMAKE_BINARY_DIR}/python/harness SYMBOLIC)
+endif()
+
 # A Python program, by Debian's interpreter, which has apt's modules. Its status 3 is "this machine cannot"; with -v, unittest names the
 # cases that it skips. ALONE: beside no other test.
 function(mainstay_script_test)
@@ -226,4 +233,5 @@ function(mainstay_script_test)
   add_test(NAME ${T_NAME} COMMAND /usr/bin/python3 ${script} ${T_COMMAND})
   set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT} COST ${T_TIMEOUT} LABELS "${T_LABELS}" RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 3
     ENVIRONMENT "MAINSTAY_BUILD=${CMAKE_BINARY_DIR};MAINSTAY_TEST_LOGS=${CMAKE_BINARY_DIR}/integration-logs;PYTHONDONTWRITEBYTECODE=1")
+  set_property(TEST ${T_NAME} APPEND PROPERTY ENVIRONMENT PYTHONPATH=${CMAKE_BINARY_DIR}/python)
 endfunction()

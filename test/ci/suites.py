@@ -121,13 +121,18 @@ class Tree:
         return re.findall("\n(" + "[^/\n]*".join(map(re.escape, path.split("*"))) + ".*)", "\n" + self.listing)
 
     def _imports(self, script: str) -> set[str]:
-        """Scripts extend sys.path as they like, so a module that is not beside the script stands for all of its name."""
+        """Scripts extend sys.path as they like, so a module that is not beside the script stands for all of its name, except those inside
+        a package. Importing a package, or a module of it, runs its __init__.py."""
         out, path = set(), self.root / script
+        inits = [name for name in self.scripts if name.endswith("/__init__.py")]
         for package, names in IMPORT.findall(path.read_text(encoding="utf-8") if path.exists() else ""):
             for module in (package, *(f"{package}.{name}" for name in re.findall(r"(?:^|[,(])\s*([\w.]+)", names))):
-                ending = "/" + module.strip(".").replace(".", "/") + ".py"
-                beside = script.rpartition("/")[0] + ending
-                out |= {beside} if beside in self.scripts else {name for name in self.scripts if name.endswith(ending)}
+                steps = module.strip(".").split(".")
+                wanted = [(f"/{'/'.join(steps[:count])}/__init__.py", inits) for count in range(1, len(steps) + 1)]
+                for ending, among in ((f"/{'/'.join(steps)}.py", self.scripts), *wanted):
+                    beside = script.rpartition("/")[0] + ending
+                    found = {name for name in among if name.endswith(ending)}
+                    out |= {beside} if beside in found else {name for name in found if name.removesuffix(ending) + "/__init__.py" not in inits}
         return out
 
     def own_scripts(self, row: Row) -> set[str]:

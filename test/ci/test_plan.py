@@ -140,6 +140,18 @@ class Choice(Scratch):
         self.tree = suites.Tree(self.tree.listing.split("\n"), self.folder)
         self.assertEqual(self.words("test/tools/disks.py"), ["integration_wide"])
 
+    def test_a_suite_covers_what_it_imports_of_a_package(self):
+        package = {"__init__": "from .waiting import wait\n\n\ndef later():\n    from . import cluster\n", "waiting": "",
+                   "cluster": "from .member import Member\n", "member": "", "redis": ""}
+        files = {f"test/tools/kit/{name}.py": text for name, text in package.items()}
+        for name, text in files.items():
+            self.write(name, text)
+        for line, unused in (("import kit", ["redis"]), ("from kit import wait", ["redis"]), ("from kit.redis import Case", []),
+                             ("import kit.redis", []), ("import cluster, redis", list(package))):
+            self.write("test/integration/test_wide.py", line + "\n")
+            self.tree = suites.Tree([*self.tree.listing.split("\n"), *files], self.folder)
+            self.assertEqual([name for name in package if self.words(f"test/tools/kit/{name}.py") != ["integration_wide"]], unused, line)
+
     def test_a_new_row_runs(self):
         for server, word in (("postgresql=18", "postgresql=18:narrow"), ("debian", "integration_narrow")):
             found = changes.Changes({changes.TABLE}, set(), 0, "", new_rows={("integration_narrow", server)})

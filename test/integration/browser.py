@@ -2,7 +2,8 @@
 import base64
 import os
 import shutil
-import time
+
+from harness import wait
 
 WIDE, NARROW = (1360, 900), (390, 844)
 
@@ -57,12 +58,7 @@ class Browser:
         return self.run("return document.querySelectorAll(arguments[0]).length", selector)
 
     def wait(self, what, condition, bound=15):
-        end = time.monotonic() + bound
-        while time.monotonic() < end:
-            if condition():
-                return
-            time.sleep(0.05)
-        raise AssertionError(f"not within {bound} s: {what}\n{self.text()}\n{self.problems()}")
+        return wait(what, condition, bound, 0.05, describe=lambda: f"{self.text()}\n{self.problems()}")
 
     def click(self, selector, text=""):
         """The first that shows `text`."""

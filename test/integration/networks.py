@@ -2,7 +2,7 @@
 
 Switch           networks (namespaces) joined by one bridge; cut() and mend() one of them
 inside(pid)      the calling thread is in the network of that process meanwhile
-InNetwork        to mix into a Member (harness.py): its programs run in its own network
+InNetwork        to mix into a Member (harness/member.py): its programs run in its own network
 NetworkedCluster to mix into a Cluster whose members are such ones
 
 A process holds each network, and all go with the test: nothing is left in /run/netns. The lock is a directory; a member that is cut

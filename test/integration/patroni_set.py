@@ -1,5 +1,5 @@
 """PostgreSQL under Patroni on this machine: three members and one etcd, with the questions and faults of a Mainstay cluster
-(test/integration/harness.py), so that the same writers and the same judge serve both.
+(test/integration/harness), so that the same writers and the same judge serve both.
 
 Set up as Patroni's documentation recommends where nothing may be lost: synchronous_mode, pg_rewind, slots, data checksums, the DCS by etcd's
 version 3 interface. Its watchdog is left out: it would restart the whole machine, on which all members are. etcd has its data in

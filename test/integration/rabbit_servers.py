@@ -17,8 +17,8 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 
+import harness
 import procs
 from portbook import PortBook
 
@@ -62,12 +62,7 @@ def connects(port):
 
 
 def wait(what, condition, timeout=30.0, pause=0.1):
-    end = time.monotonic() + timeout
-    while time.monotonic() < end:
-        if condition():
-            return
-        time.sleep(pause)
-    raise AssertionError(f"not within {timeout} s: {what}")
+    return harness.wait(what, condition, timeout, pause)
 
 
 def wait_well(what, trouble, timeout, members):

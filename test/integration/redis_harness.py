@@ -1,4 +1,4 @@
-"""A whole Mainstay cluster of real redis-servers on this machine: harness.py's members and cluster, with Redis in them.
+"""A whole Mainstay cluster of real redis-servers on this machine: the harness's members and cluster, with Redis in them.
 
     with RedisCluster(3, profile="fast") as c:
         c.start(); c.wait_ready()

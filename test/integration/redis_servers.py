@@ -1,8 +1,8 @@
 """Redis servers for tests that bring no agent: each in a folder of its own, on loopback and a unix socket, started and ended by PID."""
 import os
 import socket
-import time
 
+import harness
 import procs
 from portbook import PortBook
 
@@ -119,9 +119,4 @@ class Server:
 
 
 def wait(what, condition, timeout=30.0, pause=0.02):
-    end = time.monotonic() + timeout
-    while time.monotonic() < end:
-        if condition():
-            return
-        time.sleep(pause)
-    raise AssertionError(f"not within {timeout} s: {what}")
+    return harness.wait(what, condition, timeout, pause)

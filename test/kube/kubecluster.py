@@ -1,4 +1,4 @@
-"""Three real members on this machine (shim, agent, PostgreSQL: test/integration/harness.py) whose lock lives in a real API server,
+"""Three real members on this machine (shim, agent, PostgreSQL: test/integration/harness) whose lock lives in a real API server,
 behind a fault proxy, under exactly the rights that the chart gives.
 
     with KubeCluster(profile="fast") as c:        # CannotHere: skip

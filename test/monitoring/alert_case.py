@@ -9,7 +9,6 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 import watching
@@ -18,6 +17,7 @@ import helmcase
 import procs
 import shown
 from base import say
+from harness import wait
 
 QUICK, CALM = "db", "calm"
 BOUND = 120  # seconds for a fault to arrive, or its remedy
@@ -90,13 +90,10 @@ class AlertCase(unittest.TestCase):
         self.assertEqual(errors, {})
 
     def wait(self, what, condition, timeout=BOUND):
-        end = time.monotonic() + timeout
-        while not (value := condition()):
-            if time.monotonic() > end:
-                alerts = "\n".join(f"{a['state']} {a['labels']}: {a['annotations']['description']}" for a in self.active(QUICK))
-                self.fail(f"not within {timeout} s: {what}\n{alerts}\n{self.status()[1]}")
-            time.sleep(0.25)
-        return value
+        def describe():
+            alerts = "\n".join(f"{a['state']} {a['labels']}: {a['annotations']['description']}" for a in self.active(QUICK))
+            return f"{alerts}\n{self.status()[1]}"
+        return wait(what, condition, timeout, 0.25, describe=describe)
 
     def active(self, namespace):
         return [a for a in self.prometheus.api("alerts")["alerts"] if a["labels"].get("namespace") == namespace]
