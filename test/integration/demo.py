@@ -12,11 +12,13 @@ import threading
 import time
 
 import procs
-from harness import APP, PG_BIN, Cluster, Failure
+from demo_tls import TlsCluster
+from harness import APP, PG_BIN, Failure
 from tour import Tour
 
 TTY = sys.stdout.isatty() and not os.environ.get("NO_COLOR")
 NO_POOL = "No connection pool: it needs PgBouncer 1.26.1 or newer. `./dev demo --pool` fetches Debian testing's, and installs nothing."
+MORE_REASONS = "\n`mainstay why` shows a running cluster's decisions in full; --json FILE saves those of each step."
 
 
 def paint(code, text):
@@ -110,12 +112,22 @@ def status_text(cluster):
     return "no agent answers"
 
 
+def first_status(read, members):
+    """The text of `read`, once it shows all replication connections: an agent learns of a new one only with its next probe."""
+    end = time.monotonic() + 10
+    while True:
+        text = read()
+        if members == 1 or ("\nLinks " in text and "unknown to" not in text) or time.monotonic() > end:
+            return text
+        time.sleep(0.1)
+
+
 def introduce_command(c):
-    """The demo's command line: knows where the agents are."""
+    """The demo's command line: knows where the agents are, and has a certificate for them."""
     command = os.path.join(c.scratch.path, "mainstay")
     addresses = ",".join(m.peer for m in c.members)
     with open(command, "w", encoding="utf-8") as f:
-        f.write(f"#!/bin/sh\nMAINSTAY_ADDRESS={addresses} exec {c.bin}/mainstay \"$@\"\n")
+        f.write(f"#!/bin/sh\nMAINSTAY_ADDRESS={addresses} MAINSTAY_TLS_DIR={c.certificates.admin_dir} exec {c.bin}/mainstay \"$@\"\n")
     os.chmod(command, 0o755)
     return command
 
@@ -222,6 +234,7 @@ def walk(t, load, o, row):
                 json.dump(results, f, indent=1)
                 f.write("\n")
             os.rename(o.json + ".new", o.json)
+    out(dim(MORE_REASONS))
     return failed
 
 
@@ -241,7 +254,7 @@ def tour(cluster, load, o):
 
 def run(o):
     began = time.monotonic()
-    cluster = Cluster(o.members, profile=o.profile, durability=o.durability, takeover=o.takeover, build=o.build)
+    cluster = TlsCluster(o.members, profile=o.profile, durability=o.durability, takeover=o.takeover, build=o.build)
     code, pool = 0, None
     try:
         out(f"{o.members} members of PostgreSQL ({PG_BIN}), profile {o.profile}, durability {o.durability}, in {cluster.scratch.path}")
@@ -259,7 +272,7 @@ def run(o):
             if pool:
                 pool.start()
         out(f"ready after {time.monotonic() - began:.0f} s\n")
-        out(status_text(cluster))
+        out(first_status(lambda: status_text(cluster), o.members))
         load = cluster.load(pause=0.004 if o.tour else 0.02, probers=o.tour).start()
         if o.tour:
             code = tour(cluster, load, o)

@@ -23,7 +23,8 @@ def find_pgbouncer(fetch):
 
 class DemoPool(pool_case.Pool):
     def __init__(self, cluster, program):
-        super().__init__(cluster, "pool")
+        # As in the chart, it offers clients a server's certificate, and verifies the servers by their CA.
+        super().__init__(cluster, "pool", tls=cluster.members[0].overrides["tls"])
         self.program, self.client = program, None
 
     def start_bouncer(self):

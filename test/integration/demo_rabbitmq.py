@@ -14,11 +14,13 @@ import sys
 import time
 
 import procs
-from demo import TTY, Progress, bold, dim, out, paint
+from demo import MORE_REASONS, TTY, Progress, bold, dim, first_status, out, paint
+from demo_tls import Certificates
 from rabbit_agents import UNDER_WAY, RabbitAgents
 from rabbit_beside import AGENT
 from rabbit_load import Load
 from rabbit_servers import LOOPBACK, sbin, wait
+from tour_reasons import maintenance_reason
 
 STEPS = ("broker", "all", "disk", "restart", "agent")
 
@@ -42,19 +44,19 @@ class Tour:
         self.agents, self.load, self.shown_to = agents, load, {p.name: 0 for p in agents.pods}
 
     def news(self):
-        """Lines of the maintenance since the last call, in order of time."""
+        """Decisions of the maintenance since the last call, in order of time."""
         lines = []
         for p in self.agents.pods:
             logged = p.lines(action="broker.maintenance")
-            lines += logged[self.shown_to[p.name]:]
+            lines += [{"member": p.name, "time": line["ts"], "row": line["reason"], "sentence": line["msg"]} for line in logged[self.shown_to[p.name]:]]
             self.shown_to[p.name] = len(logged)
-        return sorted(lines, key=lambda line: line["ts"])
+        return sorted(lines, key=lambda line: line["time"])
 
     def step(self, name):
         self.news()
         self.load.mark()
         begun = time.monotonic()
-        rows = getattr(self, name)()
+        getattr(self, name)()
         self.agents.wait_healthy()
         whole = time.monotonic() - begun
         confirmed = self.load.account()["confirmed"]
@@ -62,10 +64,10 @@ class Tour:
         end = time.monotonic() + 30  # what is on its way is not lost yet
         while (account := self.load.account())["lost_count"] and time.monotonic() < end:
             time.sleep(0.5)
-        said = [line for line in self.news() if line["reason"] in rows]
+        decisions = self.news()
         leader = self.agents.leader()
         return {"step": name, "outage_s": account["longest_gap"], "confirmed": account["confirmed"], "lost": account["lost_count"],
-                "whole_s": round(whole, 1), "leader": leader.name if leader else "", "why": said[-1]["msg"] if said else "no maintenance was needed"}
+                "whole_s": round(whole, 1), "leader": leader.name if leader else "", "why": maintenance_reason(decisions), "decisions": decisions}
 
     def broker(self):
         """kill -9 of the maintenance leader's broker"""
@@ -73,7 +75,6 @@ class Tour:
         beam = victim.beam()
         os.kill(beam, signal.SIGKILL)
         wait("the broker has restarted", lambda: victim.beam() not in (None, beam), 60)
-        return ("start.data",)
 
     def all(self):
         """kill -9 of all three brokers"""
@@ -82,21 +83,18 @@ class Tour:
             os.kill(beam, signal.SIGKILL)
         for p in self.agents.pods:
             wait("the broker has restarted", lambda p=p: p.beam() not in (None, beams[p.name]), 60)
-        return ("start.data",)
 
     def disk(self):
         """a member loses its disk: it is removed, rejoins and gets its queue replicas back"""
         joined = len(self.agents.logged("repair.joined"))
         self.agents.lose_disk(next(p for p in self.agents.pods if p is not self.agents.leader()))
         wait("the member has rejoined", lambda: len(self.agents.logged("repair.joined")) > joined, 300, 0.5)
-        return ("repair.rebalance",)
 
     def restart(self):
         """mainstay restart of all three at once"""
         most = self.agents.restart_all()
         if most > 1:
             raise AssertionError(f"{most} brokers were down at the same time")
-        return ("token.grant",)
 
     def agent(self):
         """kill -9 of the maintenance leader's agent, for 20 s"""
@@ -107,7 +105,6 @@ class Tour:
         if victim.beam() != beam:
             raise AssertionError("a broker stopped when its agent was killed")
         victim.start_agent()
-        return ("claim",)
 
 
 def tour(agents, load, o):
@@ -126,6 +123,7 @@ def tour(agents, load, o):
                 json.dump(results, f, indent=1)
                 f.write("\n")
             os.rename(o.json + ".new", o.json)
+    out(dim(MORE_REASONS))
     with Progress("emptying the queues"):
         account = load.finish(allow_stalls=True)
     out()
@@ -140,7 +138,8 @@ def introduce(agents):
     home = agents.scratch.path
     command = os.path.join(home, "mainstay")
     with open(command, "w", encoding="utf-8") as f:
-        f.write(f"#!/bin/sh\nMAINSTAY_ADDRESS={','.join(f'{LOOPBACK}:{p.grpc_port}' for p in agents.pods)} exec {AGENT} \"$@\"\n")
+        f.write(f"#!/bin/sh\nMAINSTAY_ADDRESS={','.join(f'{LOOPBACK}:{p.grpc_port}' for p in agents.pods)} "
+                f"MAINSTAY_TLS_DIR={os.environ['MAINSTAY_TLS_DIR']} exec {AGENT} \"$@\"\n")
     os.chmod(command, 0o755)
     out()
     out(bold("Connect"))
@@ -227,14 +226,17 @@ def run(o):
             scratch.keep()
         agents = RabbitAgents(scratch, term_wait=60)
         out(f"3 members of RabbitMQ ({sbin()}), in {scratch.path}")
+        certificates = Certificates(AGENT, scratch, agents.pods[0].config()["cluster"])
+        os.environ["MAINSTAY_TLS_DIR"] = certificates.admin_dir  # for every `mainstay` command; the agents do not inherit it
         for p in agents.pods:
+            p.overrides["tls"] = certificates.issue(p.name, p.home, p.own)
             p.add_user_at_boot()
         agents.start()
         with Progress("bootstrapping the cluster", lambda: agents.health_problem()[:80]):
             agents.wait_healthy()
             agents.pods[0].wait_green()
         out(f"ready after {time.monotonic() - began:.0f} s\n")
-        out(status_text(agents))
+        out(first_status(lambda: status_text(agents), len(agents.pods)))
         load = Load([p.node.port for p in agents.pods])
         if o.tour:
             code = tour(agents, load, o)

@@ -11,14 +11,30 @@ import sys
 import time
 
 import procs
-from demo import Progress, bold, cluster_activity, dim, introduce_command, live, out, paint, status_text, walk, write_pids
+from demo import Progress, bold, cluster_activity, dim, first_status, introduce_command, live, out, paint, status_text, walk, write_pids
+from demo_tls import TlsCluster, TlsMember
 from harness import Failure
-from redis_harness import APP, PASSWORD, REDIS_BIN, RedisCluster
+from redis_harness import APP, PASSWORD, REDIS_BIN, RedisCluster, RedisMember
 from redis_load import Prober
 from redis_tour import RedisTour
 
 # How the data are kept, as redis.parameters say it.
 KEEP = {"rdb": {}, "aof": {"save": "", "appendonly": "yes"}, "none": {"save": "", "appendonly": "no"}}
+
+
+class TlsRedisMember(TlsMember, RedisMember):
+    def __init__(self, cluster, name):
+        super().__init__(cluster, name)
+        self.tls_port = cluster.ports.take()  # the default, 10000 above the plain port, may not be free
+
+    def config(self):
+        config = super().config()
+        config["redis"]["tls_port"] = self.tls_port
+        return config
+
+
+class TlsRedisCluster(TlsCluster, RedisCluster):
+    MEMBER = TlsRedisMember
 
 
 def parse(argv):
@@ -89,7 +105,7 @@ def tour(cluster, load, o):
 
 
 def run(o):
-    cluster, code, began = RedisCluster(o.members, profile=o.profile, parameters=KEEP[o.persistence], build=o.build), 0, time.monotonic()
+    cluster, code, began = TlsRedisCluster(o.members, profile=o.profile, parameters=KEEP[o.persistence], build=o.build), 0, time.monotonic()
     try:
         out(f"{o.members} members of Redis ({REDIS_BIN}), profile {o.profile}, persistence {o.persistence}, in {cluster.scratch.path}")
         if o.keep:
@@ -98,7 +114,7 @@ def run(o):
         with Progress("bootstrapping the cluster", lambda: cluster_activity(cluster)):
             cluster.wait_ready(180)
         out(f"ready after {time.monotonic() - began:.0f} s\n")
-        out(status_text(cluster))
+        out(first_status(lambda: status_text(cluster), o.members))
         load = cluster.load(pause=0.004 if o.tour else 0.02, wait=1 if o.members > 1 else None).start()
         if o.tour:
             code = tour(cluster, load, o)

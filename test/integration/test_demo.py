@@ -11,6 +11,7 @@ import time
 import unittest
 
 import procs
+from tour_reasons import UNKNOWN, maintenance_reason, primary_reason
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -26,6 +27,22 @@ def started_by(path):
         except OSError:
             continue
     return out
+
+
+def assert_readable(test, steps, output):
+    """Each step's reason is one short sentence on a line of its own, and its full decisions are in the JSON."""
+    for s in steps:
+        test.assertRegex(s["why"], r"^[A-Z](?:[^.:;()]|\.\d)+\.$")
+        test.assertNotEqual(s["why"], UNKNOWN, s)
+        line = re.search(rf"(?m)^{s['step']} .*\n(.*)$", output)[1]
+        test.assertEqual(line.strip(), s["why"])
+        test.assertLessEqual(len(line), 100, line)
+        test.assertTrue(s["decisions"])
+
+
+def assert_tls(test, output):
+    test.assertRegex(output, r"(?m)^Links +TLS to [a-c](, [a-c])+$")
+    test.assertNotIn("plain text", output)
 
 
 class Demo(unittest.TestCase):
@@ -49,6 +66,9 @@ class Demo(unittest.TestCase):
             self.assertGreater(s["acknowledged"], 20)
             self.assertLess(s["outage_s"], 30)
             self.assertTrue(s["primary"] and s["why"])
+            self.assertRegex(s["why"], rf"[Mm]ember {s['primary']}\b")
+        assert_readable(self, steps, run.stdout)
+        assert_tls(self, run.stdout)
         self.assertNotIn("\x1b", run.stdout)
         scratch = re.search(r"/tmp/mainstay-\w+", run.stdout).group()
         self.assertFalse(os.path.exists(scratch))
@@ -65,6 +85,9 @@ class Demo(unittest.TestCase):
                 break
         self.assertIn("Try, in another terminal", text)
         self.assertIn(self.CONNECT, text)
+        assert_tls(self, text)
+        alias = re.search(r"alias mainstay=(\S+)", text)[1]
+        assert_tls(self, subprocess.run([alias, "status"], stdout=subprocess.PIPE, text=True, timeout=60, check=False).stdout)
         self.assertGreater(len(started_by(scratch)), 9)
         time.sleep(1)
         demo.send_signal(sig)
@@ -89,6 +112,41 @@ class WithPool(unittest.TestCase):
 
     def test_ctrl_c_leaves_nothing(self):
         Demo.interrupted(self, signal.SIGINT)
+
+
+class Reasons(unittest.TestCase):
+    """The sentences follow the decisions, also those that a tour seldom meets."""
+    TAKE = ("b", "candidate.take", "epoch 2; b frozen at 1:760")
+
+    def reason(self, *decisions, primary="b", old="a"):
+        return primary_reason([dict(zip(("member", "row", "facts"), d)) for d in decisions], primary, old)
+
+    def test_a_takeover_names_the_cause_that_was_seen(self):
+        released = ("b", "replica.candidate", "released by a")
+        for decisions, cause in (
+                ([("a", "primary.crash-failover", ""), released], "'s database crashed"),
+                ([("a", "primary.hung", ""), released], "'s database hung"),
+                ([("a", "handover.start", "to b"), released], " handed over cleanly"),
+                ([("c", "primary.hung", ""), released], " released the lock"),
+                ([("a", "primary.hung", ""), ("b", "replica.candidate", "unchanged for 10.01s")], " had not renewed the lock for 10.0 s"),
+                ([("b", "replica.suspect", "lock silent for 2.97s, stream silent for 1.00s")], " had not renewed the lock for 3.0 s"),
+                ([("b", "replica.suspect", "lock silent for 1.28s, stream silent for 0.91s, its node has taken no connection for 0.66s")],
+                 "'s node had been unreachable for 0.7 s")):
+            self.assertEqual(self.reason(*decisions, self.TAKE), f"Member b took over because the old primary{cause}.")
+
+    def test_the_primary_stays(self):
+        self.assertEqual(self.reason(("b", "primary.crash-failover", ""), ("b", "replica.candidate", "released by b"), self.TAKE, old="b"),
+                         "Member b became primary again because its database crashed.")
+        self.assertIn("began an empty cluster", self.reason(("b", "replica.candidate", "released by b"), ("b", "replica.begin-anew", ""), old="b"))
+        self.assertIn("restarted its crashed database", self.reason(("b", "primary.crash-reopen", "try 1"), old="b"))
+        self.assertEqual(self.reason(("a", "join.ready", ""), ("a", "replica.follow", "b at b:2, epoch 2"), old="b"), "Member a rejoined as a replica of member b.")
+
+    def test_no_reason_is_claimed_without_a_decision(self):
+        self.assertEqual(self.reason(), UNKNOWN)
+        self.assertEqual(self.reason(old="b"), UNKNOWN)
+        self.assertEqual(self.reason(("a", "join.ready", ""), old="b"), UNKNOWN)
+        self.assertEqual(self.reason(("c", "replica.candidate", "released by a"), self.TAKE), "Member b took over; no agent reported why.")
+        self.assertEqual(maintenance_reason([]), UNKNOWN)
 
 
 if __name__ == "__main__":

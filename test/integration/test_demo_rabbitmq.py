@@ -32,6 +32,8 @@ class DemoRabbitmq(unittest.TestCase):
             self.assertEqual(s["lost"], 0, s)
             self.assertGreater(s["confirmed"], 20)
             self.assertTrue(s["leader"] and s["why"])
+        test_demo.assert_readable(self, steps, run.stdout)
+        test_demo.assert_tls(self, run.stdout)
         self.assertNotIn("\x1b", run.stdout)
         self.assertNotIn("Warning", run.stdout, "the first status is green")
         scratch = re.search(r"/tmp/mainstay-\w+", run.stdout).group()

@@ -3,20 +3,23 @@
     tour = Tour(cluster, load, say=print)
     for name, title, run in tour.steps(): result = tour.step(name, run)
 
-A result is {step, outage_s, acknowledged, lost, overlap_ms, primary, why} and more that --json keeps: took_s, from, epoch.
+A result is {step, outage_s, acknowledged, lost, overlap_ms, primary, why} and more that --json keeps: took_s, from, epoch, decisions.
   outage_s      the longest time without an acknowledged write, from the fault until everybody had joined again
   acknowledged  writes acknowledged to the writers and probers during the step
   lost          those of them that are missing on any running member after it replayed everything
   overlap_ms    time during which two members acknowledged writes
+  why           one short sentence, derived from `decisions`: all that the agents decided during the step
   alone         acknowledged writes that waited for no standby
 """
 import datetime
+import json
 import time
 
 import psycopg2
 
 from harness import Failure
 from procs import now_ns
+from tour_reasons import primary_reason
 from workload import Late, overlap_ms
 
 # Bound of a whole step; a step's own target is in bench/budgets.json.
@@ -45,7 +48,7 @@ class Tour:
         old = c.wait_ready(BOUND)
         time.sleep(0.5)
         mark = (len(load.write_acks), len(load.probe_acks), len(load.fresh_acks))
-        begun, wall = now_ns(), datetime.datetime.utcnow().isoformat()
+        begun, wall = now_ns(), datetime.datetime.now(datetime.timezone.utc)
         run(old)
         until = now_ns()
         primary = c.wait_ready(BOUND)
@@ -56,7 +59,7 @@ class Tour:
         status = primary.status() or {}
         return {
             "step": name, "outage_s": round(outage, 3), "acknowledged": len(acks), "lost": lost,
-            "overlap_ms": round(overlap_ms(acks), 1), "primary": primary.name, "why": self.why(primary, old, wall),
+            "overlap_ms": round(overlap_ms(acks), 1), "primary": primary.name, **self.explain(primary, old, wall),
             "from": old.name, "epoch": status.get("epoch"), "fault_s": round((until - begun) / 1e9, 3),
             "joined_s": round((joined - begun) / 1e9, 3), "missing": missing, "alone": sum(a.alone for a in acks),
         }
@@ -83,17 +86,15 @@ class Tour:
                     missing.append({"member": m.name, "table": table, "count": len(gone), "ids": gone[:10]})
         return worst, missing
 
-    def why(self, primary, old, begun_wall):
-        """Why this member is the primary: the trigger and the judgement, in the core's own words and facts."""
-        decisions = self.c.why(primary, 100)
-        if primary is old:
-            kept = [d for d in decisions if d["row"] in STAYS and d.get("time", "") >= begun_wall]
-            return sentence(kept[-1]) if kept else "it stayed primary"
-        for i in range(len(decisions) - 1, -1, -1):
-            if decisions[i]["row"] in TAKES:
-                cause = next((d for d in reversed(decisions[:i]) if d["row"] in CAUSES), None)
-                return (sentence(cause) + " " if cause else "") + sentence(decisions[i])
-        return "its decisions are no longer kept"
+    def explain(self, primary, old, begun_wall):
+        """The `why` and the `decisions` of a step's result."""
+        decisions = []
+        for m in self.c.members:
+            code, body = m.http("/decisions")
+            for d in json.loads(body).get("decisions", []) if code == 200 else []:
+                decisions.append({"member": m.name, **{key: d.get(key, "") for key in ("time", "row", "sentence", "facts")}})
+        decisions = sorted((d for d in decisions if decided_at(d) >= begun_wall), key=decided_at)
+        return {"why": primary_reason(decisions, primary.name, old.name), "decisions": decisions}
 
     # ---- the faults; each returns when writes go on and the cluster may heal ----
     def crash(self, old):
@@ -132,15 +133,8 @@ class Tour:
             raise Failure(f"no write was acknowledged within {BOUND} s\n{self.c.describe()}")
 
 
-# Rows of the core's table (mainstay fsm) that answer "why is it the primary".
-CAUSES = ("replica.suspect", "replica.candidate", "replica.found")
-TAKES = ("candidate.take", "replica.found", "acquire.probation")
-STAYS = ("primary.crash-reopen", "holder.recreate", "switchover.rolled-back", "holder.failsafe")
-
-
-def sentence(d):
-    facts = d.get("facts", "")
-    return d.get("sentence", "") + (f" ({facts})" if facts else "")
+def decided_at(decision):
+    return datetime.datetime.fromisoformat(decision["time"])
 
 
 def safe_primary(cluster):
