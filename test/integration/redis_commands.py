@@ -10,6 +10,7 @@ import re
 import shlex
 import time
 
+import caches
 import debs
 import versions
 from harness import Failure
@@ -85,9 +86,7 @@ Use = collections.namedtuple("Use", "sign words in_transaction")
 def search_module():
     """The path of Debian's RediSearch; None if it cannot be had. The only other module that comes ready-made, vector sets, is part of Redis 8."""
     at = os.path.join(versions.CACHE, "redis-redisearch")
-    if not os.path.isdir(at):
-        os.makedirs(versions.CACHE, exist_ok=True)
-        debs.unpack(at, "1:1", ["redis-redisearch"], ["bookworm"])
+    caches.fill_once(at, lambda: debs.unpack(at, "1:1", ["redis-redisearch"], ["bookworm"]))
     path = os.path.join(at, "usr/lib/redis/modules/redisearch.so")
     return path if os.path.exists(path) else None
 

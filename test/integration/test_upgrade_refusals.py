@@ -192,7 +192,7 @@ class Alone(UpgradeCase):
         c = self.cluster(1).begin()
         free = shutil.disk_usage(c.members[0].data_dir).free
         with open(os.path.join(c.members[0].data_dir, "pg_xact", "0FFF"), "wb") as sparse:
-            sparse.truncate(free // 2)
+            sparse.truncate(free * 3 // 4)  # it fits once but not twice, also while other suites free some space
         self.assert_refused(c, "--check", because=r"MB are missing")
 
     def test_backups_that_a_reload_turned_on_need_room_too(self):

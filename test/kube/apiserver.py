@@ -22,7 +22,6 @@ import json
 import os
 import shutil
 import signal
-import socket
 import sys
 import time
 
@@ -34,18 +33,12 @@ import layout
 import kubepki
 import procs
 import shell
+from portbook import PortBook
 
 
 def free_ports(count):
-    """Ports that nobody has now. Somebody may take one before we do: start() tries again with others."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for s in sockets:
-            s.bind(("127.0.0.1", 0))
-        return [s.getsockname()[1] for s in sockets]
-    finally:
-        for s in sockets:
-            s.close()
+    book = PortBook()
+    return [book.take() for _ in range(count)]
 
 
 class ApiServer:

@@ -21,6 +21,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "test" / "integration"))
 import conda  # noqa: E402  pylint: disable=wrong-import-position
+from portbook import PortBook  # noqa: E402
 
 PROGRAMS = ROOT / "build" / "storages"  # a folder for each
 FETCH_SECONDS = 300
@@ -32,9 +33,7 @@ def program(name: str) -> str | None:
 
 
 def free_port() -> int:
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return int(s.getsockname()[1])
+    return int(PortBook().take())
 
 
 class Storage:
