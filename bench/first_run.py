@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""./dev bench --first-run: what a newcomer waits for, in the last commit and beside an earlier one.
+"""./dev bench --first-run: what a newcomer waits for, in the last commit and, if wanted, beside an earlier one.
 
-Each commit gets a clone of its own with nothing built and an empty compiler cache; Debian's packages are installed already.
+Each commit gets a clone of its own with nothing built and empty caches; Debian's packages are installed already.
   demo    ./dev demo --tour, until its first failover is over
   change  after that, a changed line in a source file of lib/rpc, which takes longest to compile, until the agent is linked again
   test    ./dev test, in another such clone
+  built   after that, ./dev test again
 """
 import argparse
 import contextlib
@@ -20,8 +21,8 @@ from typing import Iterator
 import marks
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-BEGIN, END = "<!-- first run: begin (written by ./dev bench --first-run --write-docs) -->", "<!-- first run: end -->"
-TITLES = {"demo": "`./dev demo --tour`, to its first failover", "change": "one file of the slowest library changed, to a linked agent", "test": "`./dev test`"}
+TITLES = {"demo": "`./dev demo --tour`, to its first failover", "change": "one file of the slowest library changed, to a linked agent",
+          "test": "`./dev test`, nothing built", "built": "`./dev test`, built"}
 CHANGED = "lib/rpc/server.cc"
 
 
@@ -30,7 +31,7 @@ def cold_clone(commit: str) -> Iterator[pathlib.Path]:
     with tempfile.TemporaryDirectory(prefix="mainstay-first-run-") as folder:
         os.chmod(folder, 0o755)
         clone = pathlib.Path(folder, "mainstay")
-        os.environ["CCACHE_DIR"] = f"{folder}/ccache"
+        os.environ.update(CCACHE_DIR=f"{folder}/ccache", MAINSTAY_CACHE=f"{folder}/cache")
         subprocess.run(["git", "clone", "--quiet", "--no-checkout", ROOT, clone], check=True, timeout=300)
         subprocess.run(["git", "checkout", "--quiet", commit], cwd=clone, check=True, timeout=300)
         subprocess.run(["./dev", "setup"], cwd=clone, check=True, timeout=3600)
@@ -51,38 +52,56 @@ def timed(clone: pathlib.Path, *command: str, until: str = "") -> float:
     return (reached or time.monotonic()) - begun
 
 
-def measure(commit: str, with_test: bool) -> dict[str, float]:
-    out = {}
+def demo(clone: pathlib.Path) -> Iterator[tuple[str, float]]:
+    yield "demo", timed(clone, "./dev", "demo", "--tour", until="crash ")
+    [build] = clone.glob("build/*/build.ninja")
+    with (clone / CHANGED).open("a", encoding="utf-8") as source:
+        source.write("int changed_by_the_benchmark;\n")
+    yield "change", timed(clone, "./dev", "build", build.parent.name, "mainstay")
 
-    def keep(name: str, seconds: float) -> None:
-        out[name] = seconds
-        print(f"{commit}: {name} {seconds:.0f} s", flush=True)
+
+def test(clone: pathlib.Path) -> Iterator[tuple[str, float]]:
+    for name in ("test", "built"):
+        yield name, timed(clone, "./dev", "test")
+
+
+HALVES = {"demo": demo, "test": test}
+
+
+def measure(commit: str, half: str) -> dict[str, float]:
+    out = {}
     with cold_clone(commit) as clone:
-        keep("demo", timed(clone, "./dev", "demo", "--tour", until="crash "))
-        [build] = clone.glob("build/*/build.ninja")
-        with (clone / CHANGED).open("a", encoding="utf-8") as source:
-            source.write("int changed_by_the_benchmark;\n")
-        keep("change", timed(clone, "./dev", "build", build.parent.name, "mainstay"))
-    if with_test:
-        with cold_clone(commit) as clone:
-            keep("test", timed(clone, "./dev", "test"))
+        for name, seconds in HALVES[half](clone):
+            out[name] = seconds
+            print(f"{commit}: {name} {seconds:.0f} s", flush=True)
     return out
+
+
+def table(half: str, head: str, beside: str | None) -> str:
+    now = measure(head, half)
+    if not beside:
+        return "\n".join(["| seconds | now |", "|---|---|", *(f"| {TITLES[name]} | {now[name]:.0f} |" for name in now)])
+    before = measure(beside, half)
+    rows = [f"| {TITLES[name]} | {now[name]:.0f} | {before[name]:.0f} | {now[name] / before[name]:.2f} |" for name in now]
+    return "\n".join([f"| seconds | now | `{beside}` | ratio |", "|---|---|---|---|", *rows])
 
 
 def main() -> None:
     p = argparse.ArgumentParser(prog="./dev bench --first-run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--beside", default="09a8e5b7", metavar="COMMIT", help="the earlier commit (default: %(default)s)")
-    p.add_argument("--without-test", action="store_true", help="leave out ./dev test, which takes the earlier commit over an hour")
-    p.add_argument("--write-docs", action="store_true", help="put the table into docs/BENCHMARKS.md")
+    p.add_argument("--beside", metavar="COMMIT", help="also measure this earlier commit, and give the ratios")
+    only = p.add_mutually_exclusive_group()
+    only.add_argument("--without-test", dest="halves", action="store_const", const=["demo"], default=list(HALVES), help="leave out test and built")
+    only.add_argument("--without-demo", dest="halves", action="store_const", const=["test"], help="leave out demo and change")
+    p.add_argument("--write-docs", action="store_true", help="put the tables into docs/BENCHMARKS.md")
     o = p.parse_args()
     head = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, check=True, capture_output=True, text=True, timeout=60).stdout.strip()
-    now, before = measure(head, not o.without_test), measure(o.beside, not o.without_test)
-    rows = [f"| {TITLES[name]} | {now[name]:.0f} | {before[name]:.0f} | {now[name] / before[name]:.2f} |" for name in now]
-    table = "\n".join([f"| seconds | now | `{o.beside}` | ratio |", "|---|---|---|---|", *rows])
-    print(table)
-    if o.write_docs:
-        method = f"One run on {len(os.sched_getaffinity(0))} cores, measured {datetime.date.today()}."
-        marks.put(ROOT / "docs" / "BENCHMARKS.md", BEGIN, END, "\n\n".join([BEGIN, table, method, END]))
+    for half in o.halves:
+        text = table(half, head, o.beside)
+        print(text)
+        if o.write_docs:
+            begin, end = f"<!-- first {half}: begin (written by ./dev bench --first-run --write-docs) -->", f"<!-- first {half}: end -->"
+            method = f"One run on {len(os.sched_getaffinity(0))} cores, measured {datetime.date.today()}."
+            marks.put(ROOT / "docs" / "BENCHMARKS.md", begin, end, "\n\n".join([begin, text, method, end]))
 
 
 if __name__ == "__main__":
