@@ -2,7 +2,7 @@
 #
 #   mainstay_library(NAME election SOURCES core.cc ... DEPS mainstay::base)   -> mainstay_election, alias mainstay::election
 #   mainstay_test(NAME unit_core SOURCES core_test.cc DEPS mainstay::election [LABELS unit] [TIMEOUT seconds])
-#   mainstay_script_test(NAME helm_render COMMAND test_render.py -v LABELS helm TIMEOUT 280 [ALONE])
+#   mainstay_script_test(NAME helm_render COMMAND test_render.py -v LABELS helm TIMEOUT 280)
 #
 # FAST: at -O2 in the release build, see mainstay_fast.
 # UNITY N (12): so many files are compiled as one in the release build, and 30 in those by clang; UNITY 0: each alone. Names in anonymous
@@ -225,13 +225,13 @@ if(MAINSTAY_TESTS)
 endif()
 
 # A Python program, by Debian's interpreter, which has apt's modules. Its status 3 is "this machine cannot"; with -v, unittest names the
-# cases that it skips. ALONE: beside no other test.
+# cases that it skips.
 function(mainstay_script_test)
-  cmake_parse_arguments(T "ALONE" "NAME;TIMEOUT" "COMMAND;LABELS" ${ARGN})
+  cmake_parse_arguments(T "" "NAME;TIMEOUT" "COMMAND;LABELS" ${ARGN})
   list(POP_FRONT T_COMMAND script)
   cmake_path(ABSOLUTE_PATH script)
   add_test(NAME ${T_NAME} COMMAND /usr/bin/python3 ${script} ${T_COMMAND})
-  set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT} COST ${T_TIMEOUT} LABELS "${T_LABELS}" RUN_SERIAL ${T_ALONE} SKIP_RETURN_CODE 3
+  set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT} LABELS "${T_LABELS}" SKIP_RETURN_CODE 3
     ENVIRONMENT "MAINSTAY_BUILD=${CMAKE_BINARY_DIR};MAINSTAY_TEST_LOGS=${CMAKE_BINARY_DIR}/integration-logs;PYTHONDONTWRITEBYTECODE=1")
   set_property(TEST ${T_NAME} APPEND PROPERTY ENVIRONMENT PYTHONPATH=${CMAKE_BINARY_DIR}/python)
 endfunction()

@@ -10,8 +10,9 @@ from parts import ROOT, Unknown
 
 WINDOW = 4 * 3600
 TABLE = "test/ci/suites.txt"
-# A commit of only docs or durations moves neither the window nor the turn.
-CODE = ("--", ".", ":!docs", ":!*.md", f":!{TABLE}")
+RECORDS = (TABLE, "test/ci/fixed.txt", "test/ci/passed.txt")
+# A commit of only docs or records moves neither the window nor the turn.
+CODE = ("--", ".", ":!docs", ":!*.md", *(f":!{name}" for name in RECORDS))
 SMALL = 20  # files. A larger commit is about several things.
 
 

@@ -3,6 +3,7 @@ import dataclasses
 import hashlib
 import math
 import textwrap
+from collections.abc import Collection
 
 from changes import TABLE, Changes
 from suites import Row, Table, Tree
@@ -42,21 +43,15 @@ def of_changes(rows: list[Row], tree: Tree, changes: Changes) -> dict[Row, str]:
 class Plan:
     chosen: dict[Row, tuple[int, str]] = dataclasses.field(default_factory=dict)  # its seconds with what it prepares, and why it runs
     left_out: list[Row] = dataclasses.field(default_factory=list)
-    prepares: dict[Row, dict[str, int]] = dataclasses.field(default_factory=dict)
     end: float = math.inf  # seconds after the run's start
-    started: list[Row] = dataclasses.field(default_factory=list)
     late: list[Row] = dataclasses.field(default_factory=list)
 
-    def start(self, word: str, elapsed: float) -> bool:
-        """False for a chosen suite that would end too late, as after cold builds. The first runs in any case: it is the change's own."""
-        row = next((row for row in self.chosen if row.word == word), None)
-        if row is None:
-            return True
-        prepared = {name for earlier in self.started for name in self.prepares[earlier]}
-        seconds = row.seconds + sum(cost for name, cost in self.prepares[row].items() if name not in prepared)
-        fits = not self.started or elapsed + seconds <= self.end
-        (self.started if fits else self.late).append(row)
-        return fits
+    def give_up(self, waiting: Collection[str]) -> str | None:
+        """The least important of these words, for a run that would end too late. Never the first suite: it is the change's own."""
+        row = next((row for row in reversed(list(self.chosen)[1:]) if row.word in waiting), None)
+        if row:
+            self.late.insert(0, row)
+        return row.word if row else None
 
     def seconds(self) -> int:
         """Of CI's time."""
@@ -65,7 +60,7 @@ class Plan:
     def text(self) -> str:
         lines = [f"  {row.word:44} {seconds:5} s  {'measured' if row.measured else 'not measured':12}  {why}" for row, (seconds, why) in self.chosen.items()]
         minutes = sum(seconds for seconds, _ in self.chosen.values()) / 60
-        return "\n".join([f"long suites: {len(lines)}, which count {minutes:.0f} minutes with what they prepare", *lines])
+        return "\n".join([f"long suites: {len(lines)}, which would take {minutes:.0f} minutes one after the other, with what they prepare", *lines])
 
     def left_out_text(self, base: str | None = None) -> str:
         command = f"./dev test --changed {base or ''}".strip()
@@ -75,7 +70,7 @@ class Plan:
 
 
 def make(table: Table, wanted: dict[Row, str], turn: int | None, minutes: int | None) -> Plan:
-    """A suite that is longer than all of CI's time runs alone, rather than never."""
+    """A suite that is longer than all of CI's time is the only one, rather than never chosen."""
     plan, prepared = Plan(), set[str]()
     others = [] if turn is None else [row for row in by_turns(table.rows, turn) if row not in wanted]
     for row in (*wanted, *others):
@@ -83,7 +78,6 @@ def make(table: Table, wanted: dict[Row, str], turn: int | None, minutes: int | 
         seconds = row.seconds + sum(prepares[name] for name in prepares.keys() - prepared)
         if minutes is None or plan.seconds() + min(seconds, CI_MINUTES * 60) <= minutes * 60:
             plan.chosen[row] = (seconds, wanted.get(row, f"turn {turn}"))
-            plan.prepares[row] = prepares
             prepared |= prepares.keys()
         elif row in wanted:
             plan.left_out.append(row)

@@ -1,7 +1,12 @@
 """What passed, failed and was skipped, from the output of ctest, GoogleTest, unittest, versions.py and the suite of pods."""
+import contextlib
 import dataclasses
+import pathlib
 import re
+import tempfile
+from collections.abc import Iterator
 
+DETAILS = "Testing/Temporary/LastTest.log"
 VERDICT = re.compile(r"^ *\d+/\d+ Test +#\d+: (\S+) \.*(?: +|\*\*\*|(?=Subprocess))(Passed|Skipped|\S.*?) +([\d.]+) sec$", re.M)
 VERSION_VERDICT = re.compile(r"^(ok|FAILED|skipped) +(\w+ \S+ +\w+) +(\d+) s\b *(.*)", re.M)
 OUTPUT = re.compile(r"^\d+/\d+ Test: (\S+)\n.*?^Output:\n-+\n(.*?)^<end of output>", re.M | re.S)
@@ -22,6 +27,14 @@ class Results:
     skipped: list[str] = dataclasses.field(default_factory=list)
     skipped_cases: list[str] = dataclasses.field(default_factory=list)
     over_goal: list[str] = dataclasses.field(default_factory=list)
+
+
+@contextlib.contextmanager
+def ctest_folder(build: pathlib.Path) -> Iterator[pathlib.Path]:
+    """For `ctest --test-dir`: it has the tests of that build. ctest writes its DETAILS where it looks, so two that run at once need a folder each."""
+    with tempfile.TemporaryDirectory(prefix="ctest-") as folder:
+        pathlib.Path(folder, "CTestTestfile.cmake").write_text(f"subdirs([==[{build.resolve()}]==])\n", encoding="utf-8")
+        yield pathlib.Path(folder)
 
 
 def last_line(text: str) -> str:
@@ -54,7 +67,7 @@ def nothing_ran(output: str) -> bool:
 
 
 def read(printed: str, last_test_log: str) -> Results:
-    """From what a command printed and, where that was ctest, its Testing/Temporary/LastTest.log."""
+    """From what a command printed and, where that was ctest, its DETAILS."""
     results = Results()
     outputs = dict(OUTPUT.findall(last_test_log))
     for name, verdict, _ in VERDICT.findall(printed):
@@ -80,12 +93,6 @@ def read(printed: str, last_test_log: str) -> Results:
             what = " ".join(what.split())
             {"ok": results.passed, "FAILED": results.failed, "skipped": results.skipped}[word].append(f"{what}: {why}" if why else what)
     return results
-
-
-def durations(printed: str) -> dict[str, float]:
-    """The seconds of each suite of ctest or versions.py, by its name in Results."""
-    return {**{name: float(seconds) for name, _, seconds in VERDICT.findall(printed)},
-            **{" ".join(what.split()): float(seconds) for _, what, seconds, _ in VERSION_VERDICT.findall(printed)}}
 
 
 def causes(printed: str) -> list[str]:

@@ -1,7 +1,6 @@
-"""The table of long suites (suites.txt): its rows, the files that each covers, and their durations."""
+"""The tables of suites (fixed.txt and suites.txt): their rows, the files that each covers, and their times."""
 import dataclasses
 import functools
-import json
 import math
 import pathlib
 import re
@@ -12,9 +11,11 @@ import parts
 from parts import ROOT, Part
 
 TABLE = pathlib.Path(__file__).with_name("suites.txt")
-DURATIONS = "durations.jsonl"  # beside the logs
-ROW = re.compile(rf"([\w:]+) +(debian|own|{parts.SERVERS}) +(<?)(\d+)(\*?)(\s.*|)", re.S)
-SHARED: dict[tuple[str, ...], str] = {("setup", "--browser"): "browser", ("setup", "--deb"): "deb", ("kube", "build"): "kubernetes"}  # by several parts
+FIXED = TABLE.with_name("fixed.txt")
+MARKS = ("alone", "bed", "packaging", "ci")
+ROW = re.compile(rf"([\w:]+) +(debian|own|{parts.SERVERS}) +(<?)(\d+)(\*?) +(<?\d+|\?)(\s.*|)", re.S)
+SHARED: dict[tuple[str, ...], str] = {("setup", "--browser"): "browser", ("setup", "--deb"): "deb", ("kube", "build"): "kubernetes",  # by several parts
+                                      parts.HELM_AND_API[0][1:]: "helm"}
 IMPORT = re.compile(r"^ *(?:from \.*([\w.]*) )?import (\([^)]*|[\w., ]+)", re.M)
 
 
@@ -23,8 +24,10 @@ class Row:
     suite: str
     server: str
     seconds: int
+    cpu: int | None = None  # seconds; None: not measured yet
     measured: bool = True
     cached: bool = False  # later runs on one machine are quicker than the first
+    marks: frozenset[str] = frozenset()
     paths: tuple[str, ...] = ()
     repeats: bool = False  # the row above, on another server
 
@@ -39,7 +42,7 @@ class Row:
         return f"{self.server}:{self.suite.removeprefix('integration_')}" if "=" in self.server else self.suite
 
     def part(self) -> Part:
-        return parts.choose([self.word])[-1]
+        return parts.named(self.word)
 
 
 def expand(pattern: str) -> list[str]:
@@ -61,22 +64,30 @@ class Table:
         self.path = path
         self.rows: list[Row] = []
         self.preparations: dict[str, Row] = {}
+        self.budgets: dict[str, Row] = {}
         for entry in re.split(r"\n(?=\S)", re.sub(r"#.*", "", path.read_text(encoding="utf-8")).strip()):
             row = self.parse(entry)
             if row.suite.startswith("prepare:"):
                 self.preparations[row.suite] = row
-            elif row.paths:
+            elif row.suite.startswith("budget:"):
+                self.budgets[row.suite] = row
+            elif row.paths or self.budgets:  # what has a budget runs whatever has changed
                 self.rows.append(row)
             elif self.rows and self.rows[-1].test == row.test:
-                self.rows.append(dataclasses.replace(row, paths=self.rows[-1].paths, repeats=True))
+                self.rows.append(dataclasses.replace(row, marks=row.marks | self.rows[-1].marks, paths=self.rows[-1].paths, repeats=True))
             else:
                 raise parts.Unknown(f"{path}: {row.suite} needs the paths that it covers")
 
     def parse(self, line: str) -> Row:
         found = ROW.fullmatch(line.strip())
         if not found:
-            raise parts.Unknown(f"{self.path}: '{line}' is not of the form 'integration_backup postgresql=18 <600 lib/backup/'")
-        return Row(found[1], found[2], int(found[4]), not found[3], bool(found[5]), tuple(path for word in found[6].split() for path in expand(word)))
+            raise parts.Unknown(f"{self.path}: '{line}' is not of the form 'integration_backup postgresql=18 <600 ? lib/backup/'")
+        words = found[7].split()
+        marks = frozenset(word.strip("[]") for word in words if word.startswith("["))
+        if unknown := marks.difference(MARKS):
+            raise parts.Unknown(f"{self.path}: {found[1]} has the mark [{min(unknown)}]; there are {' '.join(f'[{mark}]' for mark in MARKS)}")
+        return Row(found[1], found[2], int(found[4]), None if found[6] == "?" else int(found[6].lstrip("<")), not found[3], bool(found[5]), marks,
+                   tuple(path for word in words if not word.startswith("[") for path in expand(word)))
 
     def prepares(self, row: Row) -> dict[str, int]:
         """The seconds of each thing that a fresh machine must prepare for it."""
@@ -84,28 +95,18 @@ class Table:
         names = {preparation(part, command) for command in part.prepare}
         return {what: self.preparations[name].seconds for name in names for what in (row.server.split("+") if name == "prepare:server" else (name,))}
 
-    def record(self, durations: pathlib.Path, fresh: bool) -> list[str]:
-        """Takes a row's last time or, if it depends on caches, its longest. Returns the lines that changed."""
-        times: dict[str, list[float]] = {}
-        for line in durations.read_text(encoding="utf-8").splitlines():
-            entry = json.loads(line)
-            word = re.sub(rf"^({parts.SERVERS}:)integration_", r"\1", entry["word"])  # both spellings run the suite
-            times.setdefault(word, []).append(entry["seconds"])
+    def record(self, times: dict[str, list[tuple[float, float | None]]], fresh: bool) -> list[str]:
+        """Takes a row's last duration or, if it depends on caches, its longest, with the CPU time of that run. Returns the lines that changed."""
         before = self.path.read_text(encoding="utf-8").splitlines()
         after = []
         for line in before:
             found = ROW.fullmatch(line)
             if found and (row := self.parse(line)).word in times and (fresh or not row.cached):
-                seconds = f"{math.ceil(max(times[row.word]))}*" if row.cached else str(math.ceil(times[row.word][-1]))
-                line = f"{row.suite:41} {row.server:15} {seconds:>6}{found[6]}"
+                seconds, cpu = max(times[row.word], key=lambda pair: pair[0]) if row.cached else times[row.word][-1]
+                line = f"{row.suite:41} {row.server:15} {f'{math.ceil(seconds)}{found[5]}':>6} {found[6] if cpu is None else round(cpu):>5}{found[7]}"
             after.append(line)
         self.path.write_text("\n".join(after) + "\n", encoding="utf-8")
         return [new for old, new in zip(before, after) if old != new]
-
-
-def keep_durations(path: pathlib.Path, seconds: dict[str, float]) -> None:
-    with path.open("a", encoding="utf-8") as file:
-        file.write("".join(json.dumps({"word": word, "seconds": round(value, 1)}) + "\n" for word, value in seconds.items()))
 
 
 class Tree:

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Green is true: what hangs fails, and what is skipped is named."""
+"""What ./dev does before any suite runs: its builds and its linters."""
 import contextlib
 import io
 import json
@@ -12,198 +12,16 @@ import sys
 import tempfile
 import unittest
 
-import journal
 import parts
-import plan
-import run
-import suites
+import results
 
 sys.path.append(str(parts.ROOT / "test" / "tidy"))
 import clang_tidy
-
-SUITE = """
-import os, time, unittest
-class Some(unittest.TestCase):
-    def test_runs(self): pass
-    @unittest.skip("no browser")
-    def test_page(self): '''With a first line.'''
-@unittest.skip("no valkey")
-class Nothing(unittest.TestCase):
-    def test_a(self): pass
-class Refusing(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls): raise unittest.SkipTest("needs root")
-    def test_a(self): pass
-class Misspelt(unittest.TestCase):
-    def tset_a(self): pass
-class Aborting(unittest.TestCase):
-    def test_a(self): os.abort()
-class Hanging(unittest.TestCase):
-    def test_a(self): time.sleep(600)
-unittest.main()
-"""
-PODS = """
-import sys
-sys.path[:0] = ["{root}/test/cluster", "{root}/test/kube"]
-import pools, report
-pools.usable(pools.JAVA, True, print)
-for case, seconds in (("slow", 2), ("quick", 1)):
-    report.print_row(dict(case=case, ok=True, problems=[], goal_s=1.5, kept_s=seconds, kept_until_s=3, fresh_s=1, fresh_until_s=3))
-"""
 
 
 class Scratch(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-
-class Runner(Scratch):
-    def report(self, *chosen, passed=None, planned=None):
-        with contextlib.redirect_stdout(io.StringIO()) as out:
-            return run.run_all(list(chosen), self.folder / "logs", passed, planned), out.getvalue()
-
-    def through_ctest(self, *classes, suites=()):
-        (self.folder / "suite.py").write_text(SUITE)
-        (self.folder / "CTestTestfile.cmake").write_text("".join(f"add_test({name} {sys.executable} suite.py -v {name})\n" for name in classes)
-                                                         + "set_tests_properties(Hanging PROPERTIES TIMEOUT 1)\n")
-        return self.report(parts.Part("some", "", 100, (("ctest", "--test-dir", str(self.folder)),), suites=suites))
-
-    def test_a_suite_that_would_end_too_late_is_named_and_not_started(self):
-        rows = [suites.Row(name, "own", 60) for name in ("first_suite", "second_suite")]
-        planned = plan.Plan({row: (60, "") for row in rows}, prepares={row: {} for row in rows}, end=30)
-        chosen = [parts.Part(row.word, "", 100, (("touch", str(self.folder / row.word)),)) for row in rows]
-        status, out = self.report(*chosen, planned=planned)
-        self.assertEqual((status, [path.name for path in self.folder.glob("*_suite")]), (0, ["first_suite"]))
-        self.assertRegex(out, "too late: 1; .*\n  second_suite\n")
-
-    def test_skipped_suites_and_cases_are_counted_and_named(self):
-        status, out = self.through_ctest("Some", "Nothing", "Refusing")
-        self.assertEqual(status, 0)
-        self.assertIn("1 passed, 0 failed, 2 skipped; 1 single cases skipped", out)
-        for line in ("Some, Some.test_page: no browser", "Nothing: no valkey", "Refusing: needs root"):
-            self.assertIn(f"\n  {line}\n", out)
-
-    def test_a_misspelt_suite_fails_also_beside_a_right_one(self):
-        status, out = self.through_ctest("Some", "Nothing", suites=("Some", "Nothing", "Smoe"))
-        self.assertEqual(status, 1)
-        self.assertIn("1 passed, 1 failed, 1 skipped", out)
-        self.assertIn("Smoe did not run", out)
-        self.assertEqual(parts.choose(["tidy_pages", "unit_wire"])[-1].suites, ("tidy_pages", "unit_wire"))
-
-    def test_skipped_cases_of_googletest(self):
-        output = "[ RUN      ] A.Runs\n[       OK ] A.Runs (0 ms)\n[ RUN      ] A.Not\na.cc:1: Skipped\nneeds root\n[  SKIPPED ] A.Not (0 ms)\n[  SKIPPED ] A.Not\n"
-        self.assertEqual(run.results.skipped_cases(output), [("A.Not", "needs root")])
-
-    def test_a_suite_without_a_case_fails(self):
-        status, out = self.through_ctest("Some", "Misspelt")
-        self.assertEqual(status, 1)
-        self.assertIn("Misspelt (it has no case)", out)
-
-    def test_a_suite_that_aborts_is_counted_and_named(self):
-        status, out = self.through_ctest("Some", "Aborting")
-        self.assertEqual(status, 1)
-        self.assertIn("1 passed, 1 failed, 0 skipped", out)
-        self.assertIn("\n  Aborting (Subprocess aborted", out)
-
-    def test_cases_that_googletest_was_told_to_leave_out(self):
-        output = "Note: Google Test filter = A.*\n[ DISABLED ] A.DISABLED_Not\n[  PASSED  ] 1 test.\n\n  YOU HAVE 2 DISABLED TESTS\n"
-        self.assertEqual(run.results.skipped_cases(output), [("A.DISABLED_Not", "it is marked DISABLED_"), ("a case", "it is marked DISABLED_"),
-                                                             ("the other cases", "Google Test filter = A.*")])
-
-    def test_a_misspelt_version_fails(self):
-        # Without micromamba nothing can be fetched, so a right version is skipped.
-        def report(version):
-            [part] = parts.choose([f"postgresql={version}:backup"])[1:]
-            return self.report(parts.Part("a", "", 100, (("env", "PATH=/nowhere", f"MAINSTAY_CACHE={self.folder}", *part.commands[0]),)))
-        self.assertIn("0 passed, 0 failed, 1 skipped", report(18)[1])
-        status, out = report(81)
-        self.assertEqual(status, 1)
-        self.assertIn("the supported versions are 13, ", out)
-
-    def test_on_another_version_a_suite_keeps_its_timeout_and_names_what_it_skips(self):
-        self.through_ctest("Some", "Nothing", "Hanging")
-        for server in ("postgresql-14", "redis-server-7.2"):
-            (self.folder / "servers" / server / "conda-meta").mkdir(parents=True)
-            (self.folder / "servers" / server / "conda-meta" / f"{server}.1-0.json").touch()
-        with (self.folder / "CTestTestfile.cmake").open("a") as tests:
-            tests.write('add_test(Both sh -c "echo $MAINSTAY_PG_BIN $MAINSTAY_REDIS_BIN | grep postgresql-14.*redis-server-7.2")\n')
-        [part] = parts.choose(["postgresql=14+redis=7.2:Some,Nothing,Hanging,Both"])[1:]
-        status, out = self.report(parts.Part("a", "", 100, (("env", f"MAINSTAY_BUILD={self.folder}", f"MAINSTAY_CACHE={self.folder}", *part.commands[0]),)))
-        self.assertEqual(status, 1)
-        self.assertIn("2 passed, 1 failed, 1 skipped; 1 single cases skipped", out)
-        for line in ("postgresql 14.1 Some, Some.test_page: no browser", "postgresql 14.1 Nothing: no valkey"):
-            self.assertIn(f"\n  {line}\n", out)
-
-    def test_pods_name_the_clients_left_out_and_the_outages_over_their_goal(self):
-        (self.folder / "pods.py").write_text(PODS.format(root=parts.ROOT))
-        (self.folder / "CTestTestfile.cmake").write_text(f"add_test(pods {sys.executable} pods.py)\n")
-        status, out = self.report(parts.Part("some", "", 100, (("ctest", "--test-dir", str(self.folder)),)))
-        self.assertEqual(status, 0, out)
-        self.assertIn("\n  pods, pool hikaricp: only without --quick\n", out)
-        self.assertIn("their goal\n  pods, slow: outage kept 2.00 s (until 3.00), fresh 1.00 s (until 3.00) (goal 1.5)\n\n", out)
-        self.assertIn("1 passed, 0 failed, 0 skipped; 1 single cases skipped", out)
-
-    def test_only_what_passed_leaves_its_duration(self):
-        self.through_ctest("Some", "Nothing", "Misspelt")
-        printed = "ok      redis 8.8.0     redis_wipe   12 s\nFAILED  redis 8.8.0     redis    3 s  log"
-        self.report(parts.Part("redis=8.8", "", 100, (("echo", printed),)), parts.Part("api:one", "", 100, (("true",),), (("sleep", "0"),)))
-        kept = [json.loads(line) for line in (self.folder / "logs" / run.suites.DURATIONS).read_text().splitlines()]
-        self.assertEqual([entry["word"] for entry in kept], ["Some", "redis=8.8:redis_wipe", "prepare:api", "api:one"])
-        self.assertEqual(kept[1]["seconds"], 12)
-
-    def test_suites_in_a_row_share_their_preparation(self):
-        prepare = (("sh", "-c", f"echo once >> {self.folder}/prepared"),)
-        self.report(*(parts.Part(name, "", 100, (("true",),), prepare) for name in "ab"))
-        self.assertEqual((self.folder / "prepared").read_text(), "once\n")
-
-    def test_a_suite_that_hangs_fails(self):
-        status, out = self.through_ctest("Some", "Hanging")
-        self.assertEqual(status, 1)
-        self.assertIn("Hanging (Timeout)", out)
-
-    def test_a_part_that_hangs_fails_and_the_next_one_runs(self):
-        status, out = self.report(parts.Part("hangs", "", 1, (("sleep", "600"),)), parts.Part("next", "", 100, (("true",),)))
-        self.assertEqual(status, 1)
-        self.assertIn("1 passed, 1 failed", out)
-        self.assertIn("hangs was ended after 1 s", out)
-
-    def test_only_a_preparation_may_be_impossible(self):
-        cannot = ("sh", "-c", f"exit {parts.CANNOT}")
-        self.assertEqual(self.report(parts.Part("a", "", 100, (("true",),), prepare=(cannot,)))[0], 0)
-        self.assertEqual(self.report(parts.Part("a", "", 100, (("true",),), prepare=(("false",),)))[0], 1)
-        self.assertEqual(self.report(parts.Part("a", "", 100, (cannot,)))[0], 1)
-
-    def test_a_resumed_run_repeats_what_has_not_passed_and_says_what_it_left_out(self):
-        ran, mended, path = self.folder / "ran", self.folder / "mended", self.folder / "all.jsonl"
-
-        def again(resume, second="true"):
-            ran.write_text("")
-            chosen = [parts.Part(name, "", 100, (("sh", "-c", f"echo {name} >> {ran}; {command}"),))
-                      for name, command in (("build", "true"), ("good", second), ("bad", f"test -e {mended}"))]
-            status, out = self.report(*chosen, passed=journal.Journal(path, resume))
-            return status, ran.read_text().split(), out
-        self.assertEqual(again(False)[:2], (1, ["build", "good", "bad"]))
-        self.assertEqual(again(True)[:2], (1, ["build", "bad"]))
-        mended.touch()
-        path.write_text(path.read_text() + '{"part": "cut sho')
-        status, names, out = again(True)
-        self.assertEqual((status, names), (0, ["build", "bad"]))
-        self.assertRegex(out, r"\ngood +ok .* 1 passed \(earlier, on .+\)\n")
-        self.assertIn("3 passed, 0 failed, 0 skipped; 0 single cases skipped\n1 of these 3 parts did not run now", out)
-        self.assertEqual(again(True, second="true && true")[1], ["build", "good"])
-        self.assertEqual(again(False)[1], ["build", "good", "bad"])
-
-
-class Lists(Scratch):
-    def test_some_suites_of_a_part_get_its_preparation(self):
-        whole, some = parts.PARTS["api"], parts.choose(["api:kube_copy,kube_tokens"])[-1]
-        self.assertEqual((some.prepare, some.suites), (whole.prepare, ("kube_copy", "kube_tokens")))
-        self.assertEqual(some.commands, ((*whole.commands[0], "-R", "^(kube_copy|kube_tokens)$"),))
-        self.assertRaisesRegex(parts.Unknown, "only whole", parts.choose, ["lint:kube_copy"])
-
-    def test_former_names(self):
-        for former, now in (("integration", "servers"), ("cluster", "pods"), ("clusters", "long"), ("kube", "pods")):
-            self.assertIn(parts.PARTS[now], parts.choose([former]))
 
 
 class Commits(Scratch):
@@ -242,7 +60,7 @@ class Commits(Scratch):
         [reported] = re.findall(r'^HeaderFilterRegex: "(.*)"', (parts.ROOT / ".clang-tidy").read_text(), re.M)
         for name in seen:
             self.assertRegex(f"/{name}", reported)
-        self.assertEqual(run.results.read(out.getvalue(), "").skipped_cases, ["clang-tidy on examples/worker/main.cc: it is not in this build"])
+        self.assertEqual(results.read(out.getvalue(), "").skipped_cases, ["clang-tidy on examples/worker/main.cc: it is not in this build"])
 
 
 class Script(Scratch):

@@ -1,16 +1,15 @@
 #!/usr/bin/python3
 """The table of long suites leaves nothing out, and a change gets its own suites."""
-import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
 
 import changes
+import listing
 import parts
 import plan
 import suites
@@ -18,17 +17,17 @@ import suites
 PRODUCT = ("agent/", "cmake/", "helm/", "image/", "include/", "lib/", "monitoring/", "package/", "proto/")
 ONLY_FOR_UNIT_TESTS = {"lib/engine/fake"}
 SMALL = """# A comment.
-prepare:server own 100*
-prepare:api own <600*
-integration_wide debian 600
+prepare:server own 100* ?
+prepare:api own <600* ?
+integration_wide debian 600 300
     lib/
-integration_narrow postgresql=18 <600 lib/{a,b}.
-integration_narrow debian 300
-api:kube_one own 200
+integration_narrow postgresql=18 <600 ? [alone] lib/{a,b}.
+integration_narrow debian 300 <300
+api:kube_one own 200 ?
     helm/*/one
-api:kube_two own 200*
+api:kube_two own 200* 5
     helm/
-integration_huge debian <2400
+integration_huge debian <2400 ?
     package/
 """
 
@@ -59,13 +58,9 @@ class TheTable(Scratch):
         self.assertEqual(folders - covered, ONLY_FOR_UNIT_TESTS, "name these in the rows of test/ci/suites.txt that test them")
 
     def test_it_agrees_with_ctest(self):
-        # From a copy of the lists: ctest writes its logs where it looks, and one is running there.
-        shutil.copytree(os.environ["MAINSTAY_BUILD"], self.folder / "build",
-                        ignore=lambda at, names: [n for n in names if n != "CTestTestfile.cmake" and not pathlib.Path(at, n).is_dir()])
-        listed = subprocess.run(["ctest", "--show-only=json-v1"], cwd=self.folder / "build", capture_output=True, check=True, timeout=60)
-        tests = {test["name"]: {**test, **{p["name"]: p["value"] for p in test["properties"]}} for test in json.loads(listed.stdout)["tests"]}
+        tests = listing.tests()
         named = {row.suite for row in self.rows}
-        for label in parts.PARTS.keys() - set(parts.CI) - named:
+        for label in parts.PARTS.keys() - {"build", *(row.suite.partition(":")[0] for row in suites.Table(suites.FIXED).rows)} - named:
             labelled = {name if label == "long" else f"{label}:{name}" for name, test in tests.items() if label in test.get("LABELS", ())}
             self.assertTrue(labelled, f"add the part {label} to test/ci/suites.txt")
             self.assertEqual(labelled - named, set(), "add these to test/ci/suites.txt")
@@ -104,9 +99,13 @@ class TheTable(Scratch):
         def dry_run(*words):
             done = subprocess.run([sys.executable, parts.ROOT / "test/ci/run.py", "--dry-run", *words], capture_output=True, text=True, timeout=100, check=True)
             return done.stdout.rpartition("parts to run: ")[2].split()
-        self.assertEqual(dry_run(), list(parts.STANDARD))
-        self.assertEqual(dry_run("--all"), [*parts.CI, *(row.word for row in self.rows)])
-        self.assertEqual(dry_run("--ci", "--changed", "HEAD", "--minutes", "0"), list(parts.CI))
+        fixed = suites.Table(suites.FIXED).rows
+        everything = [row.word for row in (*fixed, *self.rows)]
+        self.assertEqual(dry_run(), [row.word for row in fixed if "ci" not in row.marks])
+        self.assertEqual(dry_run("--all"), everything)
+        self.assertCountEqual([word for number in (1, 2, 3) for word in dry_run("--all", "--shard", f"{number}/3")], everything)
+        self.assertEqual(set(everything) - set(dry_run("--all", "--without-packaging")), {row.word for row in self.rows if "packaging" in row.marks})
+        self.assertEqual(dry_run("--ci", "--changed", "HEAD", "--minutes", "0"), [row.word for row in fixed])
         self.assertIn(self.rows[7].word, dry_run("--share", "7"))
 
 
@@ -187,31 +186,29 @@ class Choice(Scratch):
 
     def test_only_the_first_suite_may_end_late(self):
         planned = self.plan("lib/a.cc", "lib/b.cc", "helm/x/one.yaml")
-        planned.end = 1000
-        for word, elapsed, starts in (("unit", 2000, True), ("postgresql=18:narrow", 2000, True), ("api:kube_one", 201, False),
-                                      ("api:kube_two", 201, False), ("integration_wide", 400, True)):
-            self.assertEqual(planned.start(word, elapsed), starts, word)
-        self.assertRegex(planned.left_out_text(), "too late: 2; .*\n  api:kube_one api:kube_two$")
+        first, *others = [row.word for row in planned.chosen]
+        self.assertEqual([planned.give_up({first, *others[:count]}) for count in (2, 1, 0)], [others[1], others[0], None])
+        self.assertRegex(planned.left_out_text(), f"too late: 2; .*\n  {others[0]} {others[1]}$")
 
     def test_turns_get_what_is_left(self):
         self.assertEqual(self.words("lib/c.cc", turn=3, minutes=24), ["integration_wide", "api:kube_one"])
         self.assertEqual(self.words("package/p", turn=3, minutes=30), ["integration_huge"])
 
     def test_times_that_depend_on_caches_are_recorded_only_from_a_fresh_machine(self):
-        path = self.folder / "durations"
-        for seconds in (90, 40.2):
-            suites.keep_durations(path, dict.fromkeys(("postgresql=18:narrow", "prepare:api", "api:kube_two", "unit"), seconds))
-        self.assertEqual([line.split() for line in self.table.record(path, False)], [["integration_narrow", "postgresql=18", "41", "lib/{a,b}."]])
-        self.assertEqual([line.split() for line in self.table.record(path, True)], [["prepare:api", "own", "90*"], ["api:kube_two", "own", "90*"]])
+        times = dict.fromkeys(("postgresql=18:narrow", "prepare:api", "api:kube_two", "unit"), [(90, 70), (40.2, 10.2)])
+        self.assertEqual([line.split() for line in self.table.record(times, False)], [["integration_narrow", "postgresql=18", "41", "10", "[alone]", "lib/{a,b}."]])
+        self.assertEqual([line.split() for line in self.table.record(times, True)], [["prepare:api", "own", "90*", "70"], ["api:kube_two", "own", "90*", "70"]])
         self.assertEqual([row.paths for row in suites.Table(self.table.path).rows], [row.paths for row in self.table.rows])
 
-    def test_a_suite_that_ran_under_its_full_name_is_recorded(self):
-        path = self.folder / "durations"
-        suites.keep_durations(path, {"postgresql=18:integration_narrow": 7})
-        self.assertEqual([line.split()[:3] for line in self.table.record(path, False)], [["integration_narrow", "postgresql=18", "7"]])
+    def test_a_run_that_could_not_measure_cpu_time_keeps_the_recorded_one(self):
+        self.assertEqual([line.split() for line in self.table.record({"integration_wide": [(500, None)]}, False)], [["integration_wide", "debian", "500", "300"]])
+
+    def test_a_suite_keeps_its_marks_on_another_server(self):
+        self.assertEqual([row.marks for row in self.table.rows if row.test == "integration_narrow"], [{"alone"}, {"alone"}])
 
     def test_a_wrong_row_is_refused(self):
-        for row, why in (("integration_new debian <60\n", "needs the paths"), ("integration_new 18 <60\n  lib/\n", "not of the form")):
+        for row, why in (("integration_new debian <60 ?\n", "needs the paths"), ("integration_new 18 <60 ?\n  lib/\n", "not of the form"),
+                         ("integration_new debian <60 lib/\n", "not of the form"), ("integration_new debian <60 ? [aloen] lib/\n", r"the mark \[aloen\]")):
             self.assertRaisesRegex(parts.Unknown, why, suites.Table, self.write("wrong.txt", SMALL + row))
 
 
@@ -294,7 +291,7 @@ class History(Scratch):
             self.git("add", ".")
             self.git("commit", "-m", "table", hour=7)
         self.assertEqual(changes.since("HEAD~1", self.folder).new_rows, {("integration_wide", "redis=8.8")})
-        self.write(changes.TABLE, text + "integration_new own <60 lib/\n")
+        self.write(changes.TABLE, text + "integration_new own <60 ? lib/\n")
         self.assertEqual(changes.since("HEAD", self.folder).new_rows, {("integration_new", "own")})
 
     def test_only_small_commits_tell_what_belongs_together(self):

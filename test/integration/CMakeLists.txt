@@ -1,5 +1,5 @@
-# Whole clusters with real servers: python programs that start shims and agents (harness.py) and judge what clients saw.
-# Those of the label `servers` are in every `./dev test`; each of the label `long` has a row in test/ci/suites.txt.
+# Whole clusters with real servers: python programs that start shims and agents (harness/) and judge what clients saw.
+# Each of the label `servers` has a row in test/ci/fixed.txt, which has a budget; each of the label `long` has one in test/ci/suites.txt.
 foreach(dir shim engine engine_redis redis rabbit)  # libraries of their own: the shim alone, the engines alone, parts beside a real Redis
   add_subdirectory(${dir})
 endforeach()
@@ -9,18 +9,16 @@ if(NOT MAINSTAY_AGENT OR NOT MAINSTAY_RPC)
 endif()
 
 function(mainstay_cluster_test name timeout label)
-  if(name MATCHES "rabbit" AND label STREQUAL "long")
-    set(alone ALONE)  # three brokers fill two cores
-  endif()
-  mainstay_script_test(NAME integration_${name} COMMAND test_${name}.py -v LABELS ${label} TIMEOUT ${timeout} ${alone})
+  mainstay_script_test(NAME integration_${name} COMMAND test_${name}.py -v LABELS ${label} TIMEOUT ${timeout})
 endfunction()
 
 mainstay_cluster_test(checkers 60 servers)
 mainstay_cluster_test(torture 60 servers)
-# A failover and a switchover of each engine under counted writes; with RabbitMQ, a killed broker and a rolling restart.
+# A failover and a switchover of each engine under counted writes; with RabbitMQ, a killed broker, and in the long tour a rolling restart too.
 mainstay_script_test(NAME integration_tour COMMAND test_demo.py -v Demo.test_tour LABELS servers TIMEOUT 280)
 mainstay_script_test(NAME integration_tour_redis COMMAND test_demo_redis.py -v DemoRedis.test_tour LABELS servers TIMEOUT 280)
-mainstay_script_test(NAME integration_tour_rabbitmq COMMAND test_demo_rabbitmq.py -v DemoRabbitmq.test_tour LABELS servers TIMEOUT 900)
+mainstay_script_test(NAME integration_tour_rabbitmq COMMAND test_demo_rabbitmq.py -v DemoRabbitmq.test_tour LABELS long TIMEOUT 900)
+mainstay_script_test(NAME integration_failover_rabbitmq COMMAND test_demo_rabbitmq.py -v DemoRabbitmq.test_failover LABELS servers TIMEOUT 600)
 # No commit without a standby after a change of the primary, and a second fault just then.
 mainstay_cluster_test(new_primary 600 servers)
 # What `status --check=all` finds in a PostgreSQL cluster, and a restore in place.
@@ -79,7 +77,7 @@ mainstay_cluster_test(rabbit_removal 900 long)
 mainstay_cluster_test(rabbit_khepri 1800 long)
 mainstay_cluster_test(rabbit_restarts 900 long)
 # One other version of each server than Debian's, another one each day.
-mainstay_script_test(NAME versions_turn COMMAND versions.py --turn LABELS versions TIMEOUT 1400 ALONE)
+mainstay_script_test(NAME versions_turn COMMAND versions.py --turn LABELS versions TIMEOUT 1400)
 # Settings that it refuses.
 mainstay_cluster_test(rabbit_inputs 1200 long)
 # What `status --check=all` finds beside a node that calls itself well; the rotation of the cookie.
@@ -88,7 +86,7 @@ mainstay_cluster_test(rabbit_witnesses 600 long)
 # What machines and networks do to them, each in a network of its own.
 mainstay_cluster_test(rabbit_faults 2400 long)
 # Of those, what Mnesia answers in another way than Khepri.
-mainstay_script_test(NAME integration_rabbit_partitions COMMAND test_rabbit_faults.py -v -k test_03 -k test_1 -k test_90 LABELS long TIMEOUT 1200 ALONE)
+mainstay_script_test(NAME integration_rabbit_partitions COMMAND test_rabbit_faults.py -v -k test_03 -k test_1 -k test_90 LABELS long TIMEOUT 1200)
 mainstay_cluster_test(local_backup 1500 long)
 mainstay_cluster_test(backup 600 long)
 mainstay_cluster_test(backup_care 600 long)
@@ -119,7 +117,7 @@ mainstay_cluster_test(coordinator_backups 900 long)
 mainstay_cluster_test(page 400 long)
 mainstay_cluster_test(demo 280 long)
 mainstay_cluster_test(demo_redis 280 long)
-mainstay_script_test(NAME integration_demo_rabbitmq COMMAND test_demo_rabbitmq.py -v DemoRabbitmq.test_ctrl_c_leaves_nothing LABELS long TIMEOUT 900 ALONE)
+mainstay_script_test(NAME integration_demo_rabbitmq COMMAND test_demo_rabbitmq.py -v DemoRabbitmq.test_ctrl_c_leaves_nothing LABELS long TIMEOUT 900)
 mainstay_cluster_test(faults 290 long)
 mainstay_cluster_test(dead_node 600 long)
 mainstay_cluster_test(admin 290 long)
@@ -138,12 +136,12 @@ mainstay_cluster_test(any_image 200 long)
 mainstay_cluster_test(init_scripts 400 long)
 mainstay_cluster_test(inputs 900 long)
 mainstay_cluster_test(tls 200 long)
-mainstay_script_test(NAME integration_links_rabbitmq COMMAND links/test_rabbitmq.py -v LABELS long TIMEOUT 1500 ALONE)
+mainstay_script_test(NAME integration_links_rabbitmq COMMAND links/test_rabbitmq.py -v LABELS long TIMEOUT 1500)
 mainstay_script_test(NAME integration_links_redis COMMAND links/test_redis.py -v LABELS long TIMEOUT 900)
-mainstay_script_test(NAME integration_redis_drivers COMMAND redis_drivers/test_switchover.py -v LABELS long TIMEOUT 600 ALONE)
+mainstay_script_test(NAME integration_redis_drivers COMMAND redis_drivers/test_switchover.py -v LABELS long TIMEOUT 600)
 mainstay_script_test(NAME integration_links_postgres COMMAND links/test_postgres.py -v LABELS long TIMEOUT 900)
-mainstay_script_test(NAME integration_pool_planned COMMAND pool/test_planned.py -v LABELS long TIMEOUT 900 ALONE)
-mainstay_script_test(NAME integration_pool_faults COMMAND pool/test_faults.py -v LABELS long TIMEOUT 400 ALONE)
+mainstay_script_test(NAME integration_pool_planned COMMAND pool/test_planned.py -v LABELS long TIMEOUT 900)
+mainstay_script_test(NAME integration_pool_faults COMMAND pool/test_faults.py -v LABELS long TIMEOUT 400)
 mainstay_script_test(NAME integration_pool_access COMMAND pool/test_access.py -v LABELS long TIMEOUT 500)
 mainstay_cluster_test(audit 600 long)
 mainstay_cluster_test(endpoints 290 long)

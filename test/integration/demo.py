@@ -13,7 +13,7 @@ import time
 
 import procs
 from demo_tls import TlsCluster
-from harness import APP, PG_BIN, Failure
+from harness import APP, PG_BIN, Failure, wait
 from tour import Tour
 
 TTY = sys.stdout.isatty() and not os.environ.get("NO_COLOR")
@@ -114,12 +114,13 @@ def status_text(cluster):
 
 def first_status(read, members):
     """The text of `read`, once it shows all replication connections: an agent learns of a new one only with its next probe."""
-    end = time.monotonic() + 10
-    while True:
+    def complete():
         text = read()
-        if members == 1 or ("\nLinks " in text and "unknown to" not in text) or time.monotonic() > end:
-            return text
-        time.sleep(0.1)
+        return (members == 1 or ("\nLinks " in text and "unknown to" not in text)) and text
+    try:
+        return wait("status shows all replication connections", complete, 10)
+    except Failure:
+        return read()
 
 
 def introduce_command(c):

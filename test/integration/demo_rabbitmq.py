@@ -29,6 +29,7 @@ def parse(argv):
     p = argparse.ArgumentParser(prog="./dev demo rabbitmq", description=__doc__.split("\n\n", 1)[1], formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--tour", action="store_true", help="a broker killed, all killed, a lost disk, a rolling restart, an agent killed; then exit")
     p.add_argument("--json", metavar="FILE", help="with --tour: write the results as a JSON array")
+    p.add_argument("--steps", nargs="+", choices=STEPS, default=STEPS, metavar="STEP", help=f"with --tour: only these of {', '.join(STEPS)}")
     p.add_argument("--keep", action="store_true", help="keep the folder with data and logs")
     p.add_argument("--seconds", type=float, help=argparse.SUPPRESS)  # for tests: end by itself
     o = p.parse_args(argv)
@@ -111,7 +112,7 @@ def tour(agents, load, o):
     t, results, failed = Tour(agents, load), [], False
     out()
     out(bold(f"{'step':9} {'outage':>8} {'confirmed':>9} {'lost':>5} {'recovery':>8}  maintenance leader"))
-    for name in STEPS:
+    for name in o.steps:
         with Progress(f"{name}: {getattr(Tour, name).__doc__}", lambda: agents.health_problem()[:80]):
             r = t.step(name)
         results.append(r)

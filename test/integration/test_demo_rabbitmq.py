@@ -20,14 +20,21 @@ class DemoRabbitmq(unittest.TestCase):
     ARGUMENTS = []
 
     def test_tour(self):
+        self.tour(["broker", "all", "disk", "restart", "agent"])
+
+    def test_failover(self):
+        self.tour(["broker"], "--steps", "broker")
+
+    def tour(self, expected, *options):
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "tour.json")
-            run = subprocess.run(["/usr/bin/python3", self.PROGRAM, "--tour", "--json", path], stdout=subprocess.PIPE, text=True, timeout=560, check=False)
+            run = subprocess.run(["/usr/bin/python3", self.PROGRAM, "--tour", "--json", path, *options], stdout=subprocess.PIPE, text=True, timeout=560,
+                                 check=False)
             sys.stderr.write(run.stdout)
             self.assertEqual(run.returncode, 0)
             with open(path, encoding="utf-8") as f:
                 steps = json.load(f)
-        self.assertEqual([s["step"] for s in steps], ["broker", "all", "disk", "restart", "agent"])
+        self.assertEqual([s["step"] for s in steps], expected)
         for s in steps:
             self.assertEqual(s["lost"], 0, s)
             self.assertGreater(s["confirmed"], 20)

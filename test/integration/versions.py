@@ -20,6 +20,7 @@ import sys
 import time
 import unittest
 
+import caches
 import conda
 import debs
 import system_servers
@@ -142,26 +143,18 @@ LATER = {
 def of_later_debian(at, package, version, seconds):
     """With its own libc and libraries, since this system's are too old."""
     suites, packages, programs = LATER[package, version]
-    os.makedirs(CACHE, exist_ok=True)
     problem = debs.unpack(at, version, packages, suites, seconds, libraries=True) or debs.relocate(at, os.path.join(at, programs), seconds)
     if not problem:
         os.symlink(programs, os.path.join(at, "bin"))
     return problem
 
 
-def fetch(server, version, seconds=900):
-    """The folder with that server in it; None: Debian's, in the system. `server`: or the name of its package."""
-    if isinstance(server, str):
-        server = next(s for s in SERVERS.values() if s.package == server)
-    if version == server.debian:
-        return None
-    at = os.path.join(CACHE, f"{server.package}-{version}")
-    if os.path.isdir(at):
-        return at
+def install(at, server, version, seconds):
+    """Why it is not in that folder now; empty if it is."""
     if (server.package, version) in LATER:
         problem = of_later_debian(at, server.package, version, seconds)
     elif not conda.tool():
-        raise NotHere("it comes from conda-forge: install micromamba first (one program, no rights needed)")
+        return "it comes from conda-forge: install micromamba first (one program, no rights needed)"
     elif (problem := conda.install(at, f"{server.package}={version}", seconds=seconds)) and server.package == "valkey-server":
         shutil.rmtree(at, ignore_errors=True)
         problem = debs.unpack(at, version, ("valkey-server", "valkey-tools"), [debs.backports()], seconds)
@@ -172,8 +165,17 @@ def fetch(server, version, seconds=900):
     if problem and version in ERLANG:
         shutil.rmtree(at, ignore_errors=True)
         problem = rabbitmq_of_debian(at, version, seconds)
-    if problem:
-        shutil.rmtree(at, ignore_errors=True)
+    return problem
+
+
+def fetch(server, version, seconds=900):
+    """The folder with that server in it; None: Debian's, in the system. `server`: or the name of its package."""
+    if isinstance(server, str):
+        server = next(s for s in SERVERS.values() if s.package == server)
+    if version == server.debian:
+        return None
+    at = os.path.join(CACHE, f"{server.package}-{version}")
+    if problem := caches.fill_once(at, lambda: install(at, server, version, seconds)):
         raise NotHere("no package" if re.search(r"not found|does not exist|nothing provides|No candidates|^conda-forge: *$", problem) else problem)
     return at
 
@@ -234,11 +236,11 @@ def tell_skipped(name, version, test, why):
 def run_suite(test, env, log):
     """By ctest, so that a suite has the same timeout on every version. The log gets all that it printed."""
     build = os.environ.get("MAINSTAY_BUILD") or os.path.join(ROOT, "build", "release")
-    well = run(["ctest", "--test-dir", build, "--output-on-failure", "--no-tests=error", "--timeout", "300", "-R", f"^(integration_)?{test}$"], env, log)
-    if not well:
-        return reports.Results(failed=[test])
+    with reports.ctest_folder(pathlib.Path(build)) as folder:
+        if not run(["ctest", "--test-dir", folder, "--output-on-failure", "--no-tests=error", "--timeout", "300", "-R", f"^(integration_)?{test}$"], env, log):
+            return reports.Results(failed=[test])
+        details = (folder / reports.DETAILS).read_text(encoding="utf-8", errors="replace")
     with open(log, "r+", encoding="utf-8", errors="replace") as f:
-        details = pathlib.Path(build, "Testing", "Temporary", "LastTest.log").read_text(encoding="utf-8", errors="replace")
         found = reports.read(f.read(), details)
         f.write(details)
     return found
