@@ -106,7 +106,6 @@ class Journal:
             passed.take(self.path)
 
     def add(self, word: str, passed: bool, seconds: float, cpu: float | None, skipped: int = 0) -> None:
-        word = re.sub(rf"^({parts.SERVERS}:)integration_", r"\1", word)  # both spellings run the suite
         run = Run(word, passed, round(seconds, 1), cpu and round(cpu, 1), self.commit, self.digests.get(word, ""), skipped)
         append(self.path, json.dumps(dataclasses.asdict(run)))
         if self.passed:

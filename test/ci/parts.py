@@ -34,6 +34,10 @@ def build(preset: str, *targets: str) -> tuple[str, ...]:
     return (DEV, "build", preset, *targets)
 
 
+def shown(commands: tuple[tuple[str, ...], ...]) -> str:
+    return "; ".join(" ".join(word for word in command if word != sys.executable).replace(str(ROOT), ".") for command in commands)
+
+
 def compiles(command: tuple[str, ...]) -> bool:
     return command[:2] == (DEV, "build")
 

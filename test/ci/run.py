@@ -2,6 +2,8 @@
 """./dev test: what its command line chooses. runner.py runs that."""
 import argparse
 import dataclasses
+import difflib
+import fcntl
 import os
 import pathlib
 import re
@@ -110,6 +112,9 @@ def choose(o: argparse.Namespace, tables: Tables) -> tuple[Work, plan.Plan]:
     if o.ci and not o.all and o.minutes is None:
         planned.end = plan.CI_END_MINUTES * 60
     work = tables.work([*o.words, *(row.word for row in rows)])
+    for word in (job.name for job in work.jobs if job.name != "build" and not tables.rows_of(job.name)):
+        similar = difflib.get_close_matches(word, {name for row in tables.rows for name in (row.word, row.test)}, 1)
+        say(f"{word} has no row in the tables, so it runs alone" + (f"; did you mean {similar[0]}?" if similar else ""))
     if o.shard:
         work.jobs = schedule.shard(work.jobs, work.preparations, *o.shard)
     return work, planned
@@ -125,6 +130,19 @@ def record(path: pathlib.Path, tables: Tables, fresh: bool) -> int:
     return 0
 
 
+def claim_checkout(o: argparse.Namespace) -> None:
+    """For --all. The lock lasts until this process ends."""
+    tables = [str(path) for path in (suites.TABLE, suites.FIXED)]
+    if o.shard and changes.git(ROOT, "status", "--porcelain", "--", *tables):
+        raise parts.Unknown("the tables of suites have uncommitted changes, so this shard would not match those of the other machines: run git stash, "
+                            "or commit them and start all shards from that commit")
+    LOGS.mkdir(parents=True, exist_ok=True)
+    try:
+        fcntl.flock(os.open(LOGS / "all.lock", os.O_CREAT | os.O_WRONLY, 0o644), fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        raise parts.Unknown("another --all is running in this checkout, and it fills the cores already; give each shard a machine") from None
+
+
 def test(o: argparse.Namespace) -> int:
     tables, machine = Tables(), schedule.Machine()
     if o.record:
@@ -132,17 +150,23 @@ def test(o: argparse.Namespace) -> int:
     if o.jobs:
         machine = dataclasses.replace(machine, suites=o.jobs)
     work, planned = choose(o, tables)
+    if o.all and not o.dry_run:
+        claim_checkout(o)
     runs = journal.Journal(LOGS, [row for row in tables.rows if row.word in work.parts], journal.Passed() if o.all else None)
     resumed = {job.name: one for job in work.jobs if o.resume and runs.passed and (one := runs.passed.with_files(job.name, runs.digests[job.name]))}
     work.jobs = [job for job in work.jobs if job.name not in resumed]
     say(f"suites: {len(work.jobs)}, which take about {span(machine.forecast(work.jobs))} on {machine.cores} cores once all is built and fetched")
+    if o.shard:
+        say(f"this is shard {o.shard[0]}/{o.shard[1]} of commit {runs.commit}")
+    if o.resume:
+        say(f"left out, as they passed with today's files: {len(resumed)}")
     if o.dry_run:
         say(f"{planned.left_out_text(base_of(o))}\nparts to run: {' '.join(job.name for job in work.jobs) or 'none'}".strip())
         return 0
     if o.changed:
         os.environ["MAINSTAY_BASE"] = o.changed  # for clang-tidy
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: sys.exit(130))
+        signal.signal(number, signal.default_int_handler)
     runner = Runner(work, machine, LOGS, runs, planned)
     runner.run()
     return runner.report(base_of(o), resumed)

@@ -56,6 +56,8 @@ class Runner:
                         self.running[job] = (time.monotonic(), pool.submit(execute.run, part, self.log(job), stop))
                     for job in self.wait():
                         self.finish(job, self.running.pop(job)[1].result())
+            except KeyboardInterrupt:
+                say("ending the suites that are running")
             finally:
                 stop.set()
 
@@ -139,7 +141,9 @@ class Runner:
             say(f"{len(resumed)} more did not run now: they passed with today's files, on the commits that test/ci/passed.txt names.")
             if partly := [f"{word} ({one.skipped})" for word, one in resumed.items() if one.skipped]:
                 say(f"Of those, these skipped single cases then: {', '.join(partly)}")
+        if unfinished := [job for job in (*self.running, *self.waiting) if job in self.work.jobs]:
+            say(f"The run was interrupted, and {len(unfinished)} more have no result.")
         if total.failed:
             say("\n  ".join(["\nwhat failed", *total.failed, *self.causes]))
             say(f"\nto repeat it:\n  ./dev test {' '.join(self.repeat)}")
-        return 1 if total.failed else 0
+        return 130 if unfinished else 1 if total.failed else 0

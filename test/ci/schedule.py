@@ -68,7 +68,8 @@ class Machine:
 
 
 def in_order(jobs: Sequence[Job], preparations: Collection[Job] = ()) -> list[Job]:
-    """First those that share the machine, the largest first, so that small ones fill the gaps at the end. Then the others, as they were given.
+    """First those that share the machine, the largest first, so that small ones fill the gaps at the end; one that needs more than
+    a core would find no gap. Then the others, as they were given.
     What a job needs comes before it; for those that share the machine it comes before all of them, which it would otherwise interrupt."""
     by_name = {job.name: job for job in (*jobs, *preparations)}
     out: dict[Job, None] = {}
@@ -80,7 +81,7 @@ def in_order(jobs: Sequence[Job], preparations: Collection[Job] = ()) -> list[Jo
     together = [job for job in jobs if not job.alone]
     for job in together:
         add_needs(job)
-    out |= dict.fromkeys(sorted(together, key=lambda job: (not job.bed, -job.seconds * job.cores)))
+    out |= dict.fromkeys(sorted(together, key=lambda job: (not job.bed, job.cores <= 1, -job.seconds * job.cores)))
     for job in jobs:
         add_needs(job)
         out[job] = None

@@ -141,7 +141,7 @@ class Verdicts(Running):
 
     def test_only_what_passed_leaves_its_duration(self):
         printed = {"good": "ok      redis 8.8.0     redis_wipe   12 s", "bad": "FAILED  redis 8.8.0     redis    3 s  log", "not": "skipped redis 8.8.0  redis  0 s  why"}
-        self.report(*(parts.Part(f"redis=8.8:integration_{name}", "", 100, (("sleep", "0.5"), ("echo", line))) for name, line in printed.items()))
+        self.report(*(parts.Part(f"redis=8.8:{name}", "", 100, (("sleep", "0.5"), ("echo", line))) for name, line in printed.items()))
         [(word, [(seconds, _)])] = journal.times(journal.runs(self.folder / "logs" / journal.RUNS)).items()
         self.assertEqual(word, "redis=8.8:good")
         self.assertGreaterEqual(seconds, 0.5)
@@ -236,8 +236,10 @@ class SideBySide(Running):
             if len(list(self.folder.glob("*.pid"))) == 2:
                 raise KeyboardInterrupt
             return ""
-        with mock.patch.object(runner, "QUIET", 0), mock.patch.object(runner.Runner, "progress", interrupt), self.assertRaises(KeyboardInterrupt):
-            self.finish(what)
+        with mock.patch.object(runner, "QUIET", 0), mock.patch.object(runner.Runner, "progress", interrupt):
+            status, out = self.finish(what)
+        self.assertEqual(status, 130)
+        self.assertIn("The run was interrupted, and 2 more have no result.", out)
         self.assertEqual([os.path.exists(f"/proc/{int(path.read_text())}") for path in self.folder.glob("*.pid")], [False, False])
 
 
@@ -254,6 +256,11 @@ class Lists(unittest.TestCase):
         some = work.Tables().work(["postgresql=18:page", "manual_browser"])
         del some.jobs[0]
         self.assertEqual([job.name for job in some.in_order()], ["build", "prepare:browser", "manual_browser"])
+
+    def test_every_spelling_of_a_suite_is_that_of_its_row(self):
+        for word, row in (("unit_base", "unit:unit_base"), ("scenarios", "unit:scenarios"), ("unit:unit_base,", "unit:unit_base"),
+                          ("long:integration_audit", "integration_audit"), ("postgresql=18:integration_backup", "postgresql=18:backup")):
+            self.assertEqual(work.Tables().suites_of(word), [row])
 
     def test_what_compiles_runs_alone(self):
         self.assertEqual([job.alone for job in work.Tables().work(["tsan:unit_lease", "unit:unit_lease"]).jobs], [True, False])

@@ -33,6 +33,9 @@ class Cores(unittest.TestCase):
     def test_a_light_suite_fills_the_gap_beside_a_heavy_one(self):
         self.assertEqual(TWO.forecast(jobs(2, 100, 120) + jobs(2, 100, 20)), 200)
 
+    def test_a_suite_of_more_than_a_core_does_not_wait_until_the_end(self):
+        self.assertEqual(TWO.forecast(schedule.in_order(jobs(3, 400, 100) + jobs(2, 200, 200) + jobs(1, 100, 130))), 500)
+
     def test_what_has_run_is_not_left(self):
         self.assertEqual(TWO.forecast(jobs(1, 100, 0, alone=True), {Job("a", 50): 20, Job("late", 10): 40}), 130)
 

@@ -1,6 +1,7 @@
 """From the words of a command line to jobs: one for each suite, and one for each thing that they prepare."""
 import dataclasses
 import itertools
+import re
 
 import parts
 import schedule
@@ -42,7 +43,17 @@ class Tables:
         if word in parts.PARTS:
             return [row.suite for row in self.rows if row.suite.startswith(f"{word}:")] or [word]
         prefix, colon, names = word.rpartition(":")
-        return [prefix + colon + name for name in names.split(",")]
+        return [self.spelling(prefix + colon + name) for name in names.split(",") if name] or [word]
+
+    def spelling(self, word: str) -> str:
+        """That of its row, under which its times and passes are kept: `unit:unit_base` for `unit_base`."""
+        word = re.sub(rf"^({parts.SERVERS}:)integration_", r"\1", word).removeprefix("long:")
+        return next((row.word for row in self.rows if row.test == word and "=" not in row.server), word)
+
+    def rows_of(self, word: str) -> list[Row]:
+        """Its own, or else those of the same suite on other servers."""
+        test = word.rpartition(":")[2]
+        return [row for row in self.rows if row.word == word] or [row for row in self.rows if row.test in (test, f"integration_{test}")]
 
     def checks(self, word: str) -> list[str]:
         """A whole part is what the tables have of it, so the check that they lack no test runs with it, where that costs no other build."""
@@ -54,8 +65,7 @@ class Tables:
 
     def job(self, part: Part, needs: tuple[str, ...]) -> Job:
         """A suite on another server than its row's counts like that row. What compiles, or has an unknown load, runs alone."""
-        test = part.name.rpartition(":")[2]
-        rows = [row for row in self.rows if row.word == part.name] or [row for row in self.rows if row.test in (test, f"integration_{test}")]
+        rows = self.rows_of(part.name)
         row = rows[0] if rows else Row(part.name, "own", UNKNOWN_SECONDS)
         alone = row.cpu is None or "alone" in row.marks or any(map(parts.compiles, part.commands))
         return Job(part.name, row.seconds, row.cpu or 0, alone, "bed" in row.marks, needs)
@@ -81,7 +91,7 @@ class Tables:
                 if commands not in prepared:
                     number = sum(other.preparation == row for other in out.parts.values())
                     prepared[commands] = f"{row}:{number + 1}" if number else row
-                    prepare(Part(prepared[commands], f"for {word}", part.bound, commands, preparation=row), part.needs)
+                    prepare(Part(prepared[commands], parts.shown(commands), part.bound, commands, preparation=row), part.needs)
                 needs += (prepared[commands],)
             out.jobs.append(self.job(part, needs))
         return out
