@@ -77,7 +77,9 @@ absl::StatusOr<Json> ParseJson(absl::string_view text, size_t max_bytes) {
   Json json = Json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
   if (json.is_discarded()) {
     ErrorFinder finder;
-    Json::sax_parse(text.begin(), text.end(), &finder);
+    // Json::sax_parse does the same for JSON, but also instantiates the readers of five binary formats.
+    using Input = nlohmann::detail::iterator_input_adapter<const char*>;
+    nlohmann::detail::parser<Json, Input>(Input(text.data(), text.data() + text.size())).sax_parse(&finder);
     return absl::InvalidArgumentError(
         absl::StrCat("not JSON: error at byte ", finder.at, " of ", text.size()));
   }

@@ -91,7 +91,7 @@ std::optional<PersistentState> DecodePersistentState(const std::string& text, st
     return std::nullopt;
   };
   if (text.size() > kMaxBytes) return bad("larger than 64 KiB");
-  const Json j = Json::parse(text, nullptr, false);
+  const Json j = Json::parse(std::string_view(text), nullptr, false);
   if (!j.is_object()) return bad("not a JSON object");
   int64_t v = 0;
   if (!Int(j, "v", &v) || v < 1 || v > kNewestFormat) return bad("v: version 1 or 2 expected");

@@ -339,7 +339,7 @@ StateText EncodeState(const Record& record) {
   out.json = DumpJson(StateJson(record));
   // Summed over what a reader will parse,
   // not over what was meant (a byte that is not UTF-8 is replaced on the way).
-  out.sum = StateSum(Json::parse(out.json, nullptr, /*allow_exceptions=*/false));
+  out.sum = StateSum(Json::parse(std::string_view(out.json), nullptr, /*allow_exceptions=*/false));
   return out;
 }
 
@@ -354,7 +354,7 @@ Document Encode(const Record& record, const StateText& state, int64_t unix_ms, i
       {"leaderTransitions", record.epoch}};
   out.leader = DumpJson(leader);
   out.renewal = absl::StrCat(record.renewal);
-  const Json holder_back = Json::parse(out.leader, nullptr, /*allow_exceptions=*/false);
+  const Json holder_back = Json::parse(std::string_view(out.leader), nullptr, /*allow_exceptions=*/false);
   const std::string holder = JsonView(&holder_back, "").StringOr("holderIdentity", SIZE_MAX, "").value();
   out.state = absl::StrCat(absl::string_view(state.json).substr(0, state.json.size() - 1), ",\"check\":\"",
                            Join(CheckOf(state.sum, holder, out.renewal)), "\"}");
