@@ -7,6 +7,7 @@
 #include "agent/ctl/table.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
+#include "lib/election/record.h"
 #include "lib/engine/description.h"
 
 namespace mainstay::ctl {
@@ -58,11 +59,14 @@ int64_t TimestampMillis(const google::protobuf::Timestamp& t) {
 
 bool OpensTerm(const v1::Decision& d) { return d.row() == "open.done" || d.row() == "open.leads"; }
 
+bool TakesLock(const v1::Decision& d) {
+  return d.row() == election::kTakeRow || d.row() == election::kTakeBehindRow;
+}
+
 bool BeginsTerm(const v1::Decision& d, const v1::HistoryEntry& term) {
   if (d.row() != term.reason()) return false;
   // A member without a record already shows the epoch that it is about to write.
-  if (d.row() == "candidate.take")
-    return absl::StartsWith(d.facts(), absl::StrCat("epoch ", term.epoch(), ";"));
+  if (TakesLock(d)) return absl::StartsWith(d.facts(), absl::StrCat("epoch ", term.epoch(), ";"));
   return d.epoch() < term.epoch() || (d.epoch() == term.epoch() && d.row() == "replica.found");
 }
 
@@ -73,8 +77,7 @@ TermEvidence FindTakeover(const std::vector<MemberDecision>& decisions, const v1
     if (m.member != term.holder()) continue;
     const v1::Decision& d = m.decision;
     if (d.row() == "replica.suspect" || d.row() == "replica.candidate") attempt = &d;
-    if (BeginsTerm(d, term))
-      found = {.attempt = d.row() == "candidate.take" ? attempt : nullptr, .taken = &d};
+    if (BeginsTerm(d, term)) found = {.attempt = TakesLock(d) ? attempt : nullptr, .taken = &d};
     // Only the first after the takeover: a restart of the agent or the database repeats this decision.
     if (OpensTerm(d) && found.taken != nullptr && found.opened == nullptr) found.opened = &d;
   }

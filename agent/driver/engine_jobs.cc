@@ -190,7 +190,9 @@ void EngineRunner::ExecuteOp(engine::Engine* engine, const Job& job, Outcome* ou
       break;
     case EngineOp::kFollow:
       out->status = op.former_data ? engine->FollowUpgraded(op, job.deadline)
-                                   : engine->Follow(op.leader, op.epoch, job.cluster_id, job.deadline);
+                    : op.keep_diverged
+                        ? engine->FollowKeeping(op.leader, op.epoch, job.cluster_id, job.deadline)
+                        : engine->Follow(op.leader, op.epoch, job.cluster_id, job.deadline);
       break;
     case EngineOp::kUpgrade:
       made(engine->Upgrade(job.deadline));

@@ -168,6 +168,18 @@ void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* 
   }
 }
 
+// For as long as the alert about lost writes fires by default.
+void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
+  if (s.phase != election::Phase::kPrimary || now >= s.opened_at + std::chrono::hours(1)) return;
+  const std::vector<election::HistoryEntry>& terms = s.view->history;
+  if (terms.empty() || terms.back().reason != election::kTakeBehindRow) return;
+  rpc::Warn(
+      v, problem::kTookOverBehind,
+      s.set->self.name +
+          " took over without the last writes of the former primary, and nobody has accepted that loss. "
+          "Run `mainstay why` for the positions. This is reported for an hour, or until the next switchover");
+}
+
 }  // namespace
 
 void FillWarnings(const State& s, const engine::Details& details, const ViewExtras& extras, MonoTime now,
@@ -184,6 +196,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
          "member is hung; a stalled volume is a common cause.");
   AddLockWarnings(s, extras, v);
   AddSourceWarnings(s, extras, now, v);
+  AddLossRisk(s, now, v);
   const bool bootstraps = BootstrapUnfinished(s);  // there is nothing to follow yet
   if (bootstraps && s.lead && !details.activity.empty())
     warn(problem::kBootstrapping,

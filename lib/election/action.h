@@ -54,6 +54,7 @@ struct EngineRequest {
   bool former_data = false;    // kFollow: the local data are from before a major upgrade, or its undoing
   bool close_source = false;   // kAskSource: if the source is `closable`, close it first
   bool sole_follower = false;  // kFollowSource: no other member can still be streaming from the source
+  bool keep_diverged = false;  // kFollow: fail rather than discard writes that the leader lacks (rule S10)
 };
 
 struct SendFreeze {

@@ -19,6 +19,7 @@ struct TakeoverDecision {
   enum Choice : uint8_t { kWait, kTake, kYield, kBlocked } choice = kWait;
   Name best;
   std::string why;
+  bool behind = false;  // kTake in `async`: with less than is known to exist
 };
 
 struct Context {
@@ -165,6 +166,12 @@ std::vector<Name> MembersToAsk(const State& s);
 void AskToFreeze(Context& c, const Name& name);
 void StartAttempt(Context& c, Cause cause);
 Record AcquiredRecord(const Context& c);
+
+// ---- volumes that come back older (known_logs.cc), rules S9 and S10 ----
+void NoteCaughtUp(State& s);
+bool DataAreWhole(const State& s);  // FreezeAnswered::whole
+// If the local log is not a part of the holder's, a volume has lost writes: the local data must be kept.
+bool PrimaryMustHaveLocalLog(const State& s);
 
 // ---- an outside source (source_proof.cc, rows_source.cc, rows_standby_leader.cc), rules X1-X4 ----
 

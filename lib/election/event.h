@@ -269,7 +269,8 @@ struct FreezeAnswered {
   Epoch promised = 0;
   Position position;
   std::vector<Name> known;  // every member it has ever known (lost-record path)
-  bool whole = false;       // its data lost no streamed writes (PersistentState::rolled_back)
+  // Its data lost no streamed writes: PersistentState::rolled_back for in-memory data, else State::caught_up.
+  bool whole = false;
   // If frozen: bytes of log to replay before a promotion. If not: the member must replay this much to learn
   // where its log ends, and may be ahead of all others.
   uint64_t to_replay = 0;

@@ -49,6 +49,7 @@ void IngestDb(Context& c, const DbReport& e) {
     s.memory.lineage = e.streaming_epoch;
     s.memory.rolled_back = false;
   }
+  NoteCaughtUp(s);
   // A probe without an answer does not mean that no standby streams. That would empty the sync set, which a
   // hung database must keep until it is killed.
   const bool mute =
@@ -84,6 +85,7 @@ void Opened(Context& c, const EngineDone& e, const EngineRequest& op) {
   // had noted. A restarted agent could then not resume this term, and would kill the primary.
   s.memory.held = std::max(s.memory.held, op.epoch);
   s.memory.rolled_back = false;
+  s.caught_up = true;
   s.opened_at = c.now;
   s.applied = op.sync;
   s.applied_key = SyncKey(s.set->self.name, op.epoch, op.sync, op.peers);
@@ -137,6 +139,7 @@ void Frozen(Context& c, const EngineDone& e, const EngineRequest& op) {
   AdoptEngineTerm(s, e.term);
   s.frozen_at = FrozenAt(s, e, op);
   s.frozen_since = c.now;
+  NoteCaughtUp(s);
   if (s.attempt.ask != 0 && op.epoch == s.attempt.epoch) s.attempt.self_frozen = true;
   if (s.db.state != DbState::kRunning) s.db.state = DbState::kRunning;
   s.db.writable = false;

@@ -24,7 +24,7 @@ FreezeAnswered Answer(const Context& c, const FreezeAsked& ask, bool frozen, std
   if (frozen) a.to_replay = c.s.db.to_replay;
   if (c.s.db.empty) a.position = Position{};
   a.known = c.s.memory.known;
-  a.whole = !c.s.memory.rolled_back;
+  a.whole = DataAreWhole(c.s);
   a.full = c.s.db.full;
   a.prior_history = c.s.db.prior_history;
   return a;
@@ -67,7 +67,10 @@ std::string RefuseFreeze(const Context& c, const FreezeAsked& e) {
   if (Present(s) && IsHeld(s) && e.cause != Cause::kLost && e.cause != Cause::kForced)
     return "it keeps the data from before the upgrade";
   if (c.now < s.promised_until) return "it promised the primary not to take over";
-  if (Present(s) && s.view->paused && e.cause != Cause::kForced && !s.view->release.released) return "paused";
+  // The recorded primary continues after a restart of its node, and must know whether its volume is complete (S9).
+  if (Present(s) && s.view->paused && e.cause != Cause::kForced && !s.view->release.released &&
+      e.from != s.view->holder_name)
+    return "paused";
   if (e.cause == Cause::kSuspected && Present(s) && !s.view->release.released &&
       s.view->holder_name != c.set().self.name && !NodeIsSilent(s)) {
     // A little less than S: the members' silences did not begin at the same moment.
@@ -185,6 +188,9 @@ void IngestPeer(Context& c, const PeerReport& e) {
   }
   it->report = e;
   it->at = c.now;
+  if (e.leads && e.db_running && e.record_epoch > s.catch_up_to.lineage && e.position.offset != 0)
+    s.catch_up_to = {e.record_epoch, e.position.offset, e.position.timeline};
+  NoteCaughtUp(s);
   s.memory.max_epoch = std::max({s.memory.max_epoch, e.record_epoch, e.promised});
   if (e.lock_changed || e.record_epoch > s.memory.record_epoch) {
     // A peer's higher epoch is no reason to reread a missing record; only a reported change is.

@@ -61,6 +61,8 @@ enum class Bug : uint8_t {
   kFormerAlone,  // without a record, former data take over although a member is missing
   kHeldFollows,  // the held member upgrades its data like the others
   kHoldAny,      // a member is held whatever its position
+  // With volumes that come back as older snapshots:
+  kTrustsVolume,  // a member's data count as what they were before it restarted
   kCount,
 };
 

@@ -106,6 +106,10 @@ struct HistoryEntry {
   friend bool operator==(const HistoryEntry&, const HistoryEntry&) = default;
 };
 
+// As HistoryEntry::reason: a takeover, and one with less than was known to exist, which only `async` allows.
+inline constexpr char kTakeRow[] = "candidate.take";
+inline constexpr char kTakeBehindRow[] = "candidate.take-behind";
+
 // A standby leader's request for the other site's token (rule X4).
 struct Claim {
   int64_t turn = 0;   // of that token; 0: no request

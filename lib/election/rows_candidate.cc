@@ -66,6 +66,8 @@ bool CanTakeLock(const Context& c) {
          DecideTakeover(c).choice == TakeoverDecision::kTake;
 }
 
+bool CanTakeLockBehind(const Context& c) { return CanTakeLock(c) && DecideTakeover(c).behind; }
+
 void ActTake(Context& c) {
   State& s = c.s;
   c.facts = "epoch " + std::to_string(s.attempt.epoch) + "; " + DecideTakeover(c).why;

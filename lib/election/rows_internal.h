@@ -251,6 +251,7 @@ void ActLacksThisTerm(Context& c);
 bool LockChanged(const Context& c);
 void ActLockChanged(Context& c);
 bool CanTakeLock(const Context& c);
+bool CanTakeLockBehind(const Context& c);
 void ActTake(Context& c);
 bool PeerIsAhead(const Context& c);
 void ActYield(Context& c);

@@ -49,6 +49,7 @@ bool AlreadyOpen(const Context& c) {
 void ActAlreadyOpen(Context& c) {
   State& s = c.s;
   s.open_epoch = s.view->epoch;
+  s.caught_up = true;
   s.opened_at = c.now;
   s.standbys.clear();
   s.first_look = UINT64_MAX;

@@ -62,6 +62,7 @@ void ActFollow(Context& c) {
   op.epoch = s.view->epoch;
   op.leader = leader;
   op.former_data = HasFormerData(s);
+  op.keep_diverged = PrimaryMustHaveLocalLog(s);
   c.facts = leader.name + " at " + leader.db_address + ", epoch " + std::to_string(s.view->epoch);
   StartEngine(c, std::move(op));
 }

@@ -238,6 +238,10 @@ struct State {
   MonoTime frozen_since;
   std::vector<FreezeAsked> freeze_waiters;
   MonoTime promised_until;  // failsafe: my promise not to take over
+  // Since this agent started, the local data were opened, or have reached `catch_up_to`: the first position that
+  // the holder of the latest epoch reported. Until then they may be an older snapshot (rule S9).
+  bool caught_up = false;
+  Position catch_up_to;
 
   // ---- as a primary; a later takeover still asks what the last term saw ----
   Epoch tried_open = 0;  // epoch under which an opening was last begun

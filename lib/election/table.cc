@@ -403,8 +403,13 @@ const Row kRows[] = {
     {"candidate.moved", In(Phase::kFreezing), "the lock changed since the freeze began",
      "The lock changed during the freeze: discard the collected positions.", "replica", false, LockChanged,
      ActLockChanged},
+    // The only takeover with less than is known to exist that no person has asked for (S9).
+    {kTakeBehindRow, In(Phase::kFreezing), "durability is async, and no member with more data can take over",
+     "The last primary had writes that this member lacks, and no member that has them can take over. "
+     "Durability is async: take the lock, and give them up.",
+     "acquiring", false, CanTakeLockBehind, ActTake},
     // Enough voters frozen, the longest log here (Q3, S7).
-    {"candidate.take", In(Phase::kFreezing), "enough members are frozen, and none is ahead of this one",
+    {kTakeRow, In(Phase::kFreezing), "enough members are frozen, and none is ahead of this one",
      "Enough members are frozen, and none of them has more data than this one: take the lock.", "acquiring",
      false, CanTakeLock, ActTake},
     {"candidate.yield", In(Phase::kFreezing), "enough members are frozen, but another ranks higher",

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/election/core_internal.h"
+#include "lib/election/takeover_internal.h"
 
 namespace mainstay::election {
 namespace {
@@ -128,6 +128,10 @@ bool SelfComplete(const State& s) {
   const Record& r = *s.view;
   const Position mine = OwnPosition(s);
   if (HasFormerData(s)) return Undoes(s) && mine.offset >= r.upgrade.end;
+  if (LacksFinalPosition(s, mine)) return false;
+  if (r.holder_name == s.set->self.name &&
+      (OlderThanTerm(s, mine) || AheadOfHolder(s, Answers(s)) != nullptr))
+    return false;
   if (UnopenedMine(s)) return true;
   if (!OnLineage(s, mine)) return false;
   // The data of the holder itself: whatever was acknowledged in this term was flushed here first.

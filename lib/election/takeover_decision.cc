@@ -13,7 +13,7 @@ namespace {
 // ends may be ahead of all others, so wait for it for up to six leases.
 const FreezeAnswered* Awaited(const State& s, const std::vector<FreezeAnswered>& all, bool any_lineage,
                               MonoTime now) {
-  if (SyncMode(s) || now >= s.seen_at + LeaseWait(s) * 6) return nullptr;
+  if (SyncMode(s) || now >= s.seen_at + LeaseWait(s) * kMostLeasesToWait) return nullptr;
   const auto it = std::find_if(all.begin(), all.end(), [&](const FreezeAnswered& a) {
     return !a.frozen && a.to_replay != 0 && (any_lineage || OnLineage(s, a.position));
   });
@@ -101,8 +101,12 @@ TakeoverDecision DecideSole(const State& s, const std::vector<FreezeAnswered>& a
 // earlier writes will do, such as the primary before (S8).
 TakeoverDecision DecideBeforeStart(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
   std::vector<const FreezeAnswered*> complete;
-  for (const FreezeAnswered& a : all)
+  for (const FreezeAnswered& a : all) {
+    // S9: a longer log of the term before does not have the final position of this one.
+    if (s.view->release.complete && (!OnLineage(s, a.position) || LacksFinalPosition(s, a.position)))
+      continue;
     if (a.frozen && HasEarlierWrites(*s.view, a.position) && !NoFailover(s, a.from)) complete.push_back(&a);
+  }
   if (s.attempt.answers.size() < s.attempt.asked && !over)
     return {TakeoverDecision::kWait, "", "waiting for the others"};
   if (!complete.empty()) return Best(s, all, false, complete);
@@ -112,7 +116,7 @@ TakeoverDecision DecideBeforeStart(const State& s, const std::vector<FreezeAnswe
               DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
 }
 
-TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
+TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& all, bool over, MonoTime now) {
   const Record& r = *s.view;
   std::vector<const FreezeAnswered*> counted;
   size_t voters_heard = 0;
@@ -133,10 +137,22 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
                 " required replicas confirmed, so acknowledged writes could be missing (" +
                 DescribeAnswers(all) + ")" + kWaitOrAcceptLoss};
   }
+  // The voters prove that a longer log has no further acknowledged write, unless one of them may have lost some.
+  const bool proven =
+      std::count_if(counted.begin(), counted.end(), [](const auto* a) { return a->whole; }) >= need;
+  if (auto wait = proven ? std::nullopt : AwaitOtherLogs(s, all, over, now)) return *wait;
   const bool begun = !r.start || std::any_of(counted.begin(), counted.end(), [&](const auto* a) {
     return a->position.offset >= r.start->offset;
   });
   if (!begun && !InjectedBug(Bug::kNoTermStart)) return DecideBeforeStart(s, all, over);
+  if (proven && !LacksFinalPosition(s, s.frozen_at)) return Best(s, all, false, counted);
+  // S9: a member that is no voter counts too, if it has more than all of them.
+  uint64_t longest = 0;
+  for (const FreezeAnswered* a : counted) longest = std::max(longest, a->position.offset);
+  for (const FreezeAnswered& a : all)
+    if (a.frozen && OnLineage(s, a.position) && a.position.offset > longest &&
+        !InjectedBug(Bug::kTrustsVolume))
+      counted.push_back(&a);
   return Best(s, all, false, counted);
 }
 
@@ -264,13 +280,20 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
   if (const Name later = OfLaterTerm(s, now); !later.empty() && !forced)
     return {TakeoverDecision::kBlocked, "",
             later + " has data of a later epoch than the record's: " + DescribeAnswers(all)};
-  if (SelfComplete(s))
+  if (SelfComplete(s)) {
+    if (auto wait = DataAreWhole(s) || forced ? std::nullopt : AwaitOtherLogs(s, all, over, now))
+      return *wait;
     return {TakeoverDecision::kTake, s.set->self.name,
             "has every write of this term (" + DescribeAnswers(all) + ")"};
+  }
   if (forced) return DecideAsync(s, all, over, true, now);
   if (Undoes(s))
     return {TakeoverDecision::kBlocked, "", "this member lacks the last writes from before the upgrade"};
-  return SyncMode(s) ? DecideSync(s, all, over) : DecideAsync(s, all, over, false, now);
+  if (auto refusal = RefuseOlderData(s, all, over)) return *refusal;
+  if (SyncMode(s)) return DecideSync(s, all, over, now);
+  TakeoverDecision decision = DecideAsync(s, all, over, false, now);
+  if (decision.choice != TakeoverDecision::kTake) return decision;
+  return CheckAsyncTakeover(s, all, over, now, std::move(decision));
 }
 
 }  // namespace

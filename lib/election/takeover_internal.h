@@ -2,6 +2,7 @@
 #ifndef MAINSTAY_LIB_ELECTION_TAKEOVER_INTERNAL_H_
 #define MAINSTAY_LIB_ELECTION_TAKEOVER_INTERNAL_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,13 +10,29 @@
 
 namespace mainstay::election {
 
-inline constexpr int kMostYields = 3;  // to one member, before a candidate stops counting on it
+inline constexpr int kMostYields = 3;        // to one member, before a candidate stops counting on it
+inline constexpr int kMostLeasesToWait = 6;  // for a member that may have more, if the rules allow going on
 
 bool NoFailover(const State& s, const Name& n);
 std::vector<FreezeAnswered> Answers(const State& s);
 std::string DescribeAnswers(const std::vector<FreezeAnswered>& answers);
 TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers, bool by_lineage,
                       const std::vector<const FreezeAnswered*>& counted);
+
+// ---- what is known to exist (known_logs.cc), rule S9. `all` includes this member's own answer. ----
+bool LacksFinalPosition(const State& s, const Position& p);  // that of a primary that has stopped cleanly
+bool OlderThanTerm(const State& s, const Position& holder);  // by what the record says of its holder's data
+// A member that has more of the holder's log than the holder itself, or null.
+const FreezeAnswered* AheadOfHolder(const State& s, const std::vector<FreezeAnswered>& all);
+// For a decision that rests on data that are not known to be whole: waits for members that may have more.
+std::optional<TakeoverDecision> AwaitOtherLogs(const State& s, const std::vector<FreezeAnswered>& all,
+                                               bool over, MonoTime now);
+// With a sync set: blocks if no member that answers has all that is known to exist.
+std::optional<TakeoverDecision> RefuseOlderData(const State& s, const std::vector<FreezeAnswered>& all,
+                                                bool over);
+// In `async`: if more is known to exist, turns `take` into a wait for it, or into a takeover that is `behind`.
+TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnswered>& all, bool over,
+                                    MonoTime now, TakeoverDecision take);
 
 }  // namespace mainstay::election
 

@@ -82,6 +82,7 @@ std::vector<FreezeAnswered> Answers(const State& s) {
     me.frozen = true;
     me.position = s.frozen_at;
     me.to_replay = s.db.to_replay;
+    me.whole = DataAreWhole(s);
     me.full = s.db.full;
     me.prior_history = s.db.prior_history;
     all.push_back(std::move(me));

@@ -121,6 +121,8 @@ void NameFrozenVoters(const Context& c, Record* r) {
   const Position& mine = s.frozen_at;
   if (!c.set().database || mine.lineage == 0 || HasFormerData(s)) return;
   const bool by_lineage = IgnoresRecord(s), whole = !by_lineage && SelfComplete(s);
+  // If this member's volume may be an older snapshot, one that has not answered may have more (S9).
+  const bool others_behind = whole && (DataAreWhole(s) || s.view->release.complete);
   const Epoch former_base = by_lineage ? mine.lineage : std::max(s.view->base, s.memory.lineage);
   const auto comparable = [&](const Name& name, const Position& p) {
     if (by_lineage) return p.lineage == mine.lineage;
@@ -135,7 +137,7 @@ void NameFrozenVoters(const Context& c, Record* r) {
     const bool frozen = a != nullptr && comparable(m.name, a->position) && a->position.offset <= mine.offset;
     const bool stopped = a == nullptr && whole && StoppedCleanly(s, m.name);
     prefixes += frozen || stopped ? 1 : 0;
-    if (!MayVote(*r, m) || !(frozen || (a == nullptr && whole && ExpectedUnfrozen(c, m)))) continue;
+    if (!MayVote(*r, m) || !(frozen || (a == nullptr && others_behind && ExpectedUnfrozen(c, m)))) continue;
     voters.push_back(m.name);
     const uint64_t end = frozen ? a->position.offset : stopped ? s.view->release.final.offset : 0;
     complete += end == mine.offset ? 1 : 0;

@@ -158,6 +158,12 @@ class Engine {
   virtual absl::StatusOr<std::string> Bootstrap(MonoTime deadline) = 0;  // returns the system identifier
   virtual absl::Status Follow(const election::Member& leader, election::Epoch epoch,
                               const std::string& cluster_id, MonoTime deadline) = 0;
+  // As Follow, but fails rather than discard writes that the leader lacks (EngineRequest::keep_diverged). The
+  // election asks only engines that have a sync set.
+  virtual absl::Status FollowKeeping(const election::Member& leader, election::Epoch epoch,
+                                     const std::string& cluster_id, MonoTime deadline) {
+    return Follow(leader, epoch, cluster_id, deadline);
+  }
   virtual absl::StatusOr<LogEnd> Freeze(const election::PersistentState& memory,
                                         MonoTime deadline) = 0;  // StillReplaying
   virtual absl::StatusOr<LogEnd> Promote(const election::EngineRequest& op, MonoTime deadline) = 0;

@@ -8,6 +8,9 @@ MAINSTAY_PROBLEM(kDisksFull, "postgres.disk-full", kDatabase, kWarning, kLasting
 MAINSTAY_PROBLEM(kCannotRejoin, "postgres.cannot-rejoin", kDatabase, kWarning, kLasting,
     "The member can neither follow the primary nor clone it now",
     "Remove the cause that is named; the agent keeps trying.")
+MAINSTAY_PROBLEM(kHasLostWrites, "postgres.has-lost-writes", kDatabase, kWarning, kLasting,
+    "A standby has writes that the primary has lost, and keeps them instead of following",
+    "Copy what you need from its database, then run `mainstay reinit`.")
 MAINSTAY_PROBLEM(kAccounts, "postgres.accounts", kDatabase, kWarning, kLasting,
     "Configured roles or databases cannot be set up",
     "Correct the entry that is named.")

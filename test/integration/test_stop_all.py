@@ -55,38 +55,64 @@ class Guarded(Case):
 
 
 class Strict(Case):
-    """Here the standbys may take over although they stopped first, so the primary is sure to have more WAL than they."""
+    """The standbys stop first and stay voters, so the lock's final position is sure to be beyond their WAL."""
     OPTIONS = {**Case.OPTIONS, "durability": "strict"}
+
+    def start_blocked_standbys(self):
+        for m in self.standbys:
+            m.start()
+        self.c.wait_decision(self.standbys, f"{self.old.name} stopped at log position", timeout=BOUND)
+        self.assertIsNone(self.c.primary())
+
+    def accept_loss(self):
+        self.standbys[0].ctl("failover", "--accept-loss")
+        return self.c.wait_primary(BOUND, other_than=self.old)
+
+    def test_the_standbys_wait_for_the_old_primary(self):
+        self.stop(self.standbys)
+        self.stop([self.old])
+        self.start_blocked_standbys()
+        self.start_the_old_primary()
+        self.assert_no_alarm()
 
     def test_probes_and_checkpoints_are_no_loss(self):
         self.stop(self.standbys)
         self.stop([self.old])
-        self.start_standbys()
+        self.start_blocked_standbys()
+        new = self.accept_loss()
         self.start_the_old_primary()
-        self.assert_no_alarm()
+        self.assertEqual(self.losses(), [(new.name, "takeover")], "the new primary cannot know what it lacks, but the old one does")
         self.assertTrue(HARMLESS in self.old.agent_text(), "no WAL was discarded, so the test shows nothing")
 
     def test_one_row_is_a_loss(self):
         self.stop(self.standbys)
         self.write_alone()
         self.stop([self.old])
-        self.start_standbys()
+        self.start_blocked_standbys()
+        new = self.accept_loss()
         self.start_the_old_primary()
-        self.assertEqual(self.losses(), [(self.old.name, "rejoin")])
+        self.assertCountEqual(self.losses(), [(new.name, "takeover"), (self.old.name, "rejoin")])
 
 
 class Async(Case):
     OPTIONS = {**Case.OPTIONS, "durability": "async"}
 
     def test_all_at_once(self):
-        """The old primary starts first, as docs/TROUBLESHOOTING.md advises: a standby takes over without waiting for it."""
         self.stop(self.c.members)
-        self.old.start()
-        self.c.wait("its agent answers", self.old.status, BOUND)
-        for m in self.standbys:
-            m.start()
+        self.c.start()
         self.c.wait_ready(BOUND, self.c.members)
         self.assert_no_alarm()
+
+    def test_the_standbys_wait_for_the_old_primary(self):
+        self.stop(self.standbys)
+        self.write_alone()
+        self.stop([self.old])
+        for m in self.standbys:
+            m.start()
+        self.c.wait_decision(self.standbys, "with writes that no other member has", timeout=BOUND)
+        self.start_the_old_primary()
+        self.assertEqual(self.c.primary().sql("SELECT id FROM mainstay_rows ORDER BY id"), [(1,), (2,)])
+        self.assertEqual(self.losses(), [])
 
     def test_a_loss_shows_even_if_the_old_primary_never_returns(self):
         self.stop(self.standbys)
@@ -95,6 +121,7 @@ class Async(Case):
         new = self.start_standbys()
         self.assertEqual(new.sql("SELECT id FROM mainstay_rows"), [(1,)])
         self.assertEqual(self.losses(), [(new.name, "takeover")])
+        self.assertIn("nobody has accepted that loss", new.ctl("status", "--check=all", check=False).stdout)
 
     def test_a_switchover_is_no_loss(self):
         self.old.ctl("switchover", self.standbys[0].name)

@@ -8,7 +8,7 @@ mainstay_unity(mainstay_election_bugs 9)  # built, never edited
 
 # Compiled once: a world never asks InjectedBug(), it reads its plan, and `InjectBug` tells the core.
 add_library(mainstay_sim_world OBJECT agent.cc database.cc streaming.cc engine.cc faults.cc follow.cc invariants.cc liveness.cc
-            admin.cc copies.cc foreign.cc sites.cc source.cc plan.cc draw.cc profiles.cc upgrade.cc runner.cc shim.cc standbys.cc storage.cc store.cc trace.cc world.cc)
+            admin.cc copies.cc foreign.cc sites.cc source.cc plan.cc draw.cc profiles.cc upgrade.cc runner.cc shim.cc snapshots.cc standbys.cc storage.cc store.cc trace.cc world.cc)
 target_link_libraries(mainstay_sim_world PUBLIC mainstay::base PRIVATE mainstay_flags)
 mainstay_unity(mainstay_sim_world "")
 add_library(mainstay_sim STATIC $<TARGET_OBJECTS:mainstay_sim_world> bug_off.cc)

@@ -78,6 +78,7 @@ void World::BeginAdmin(const Fault& f, int m) {
 // While the cluster is to become well again, people do what the agents tell them to.
 void World::PutRight() {
   PutUpgradeRight();
+  PutSnapshotsRight();
   // Whoever deletes another cluster's record also restarts the agents that have seen it.
   for (int m = 0; m < plan_.members && (restored_ > 0 || upgrades_.forked) && !present_; m++) {
     if (!nodes_[m].agent_up || !nodes_[m].state.foreign) continue;

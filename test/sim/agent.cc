@@ -172,6 +172,7 @@ void World::StepAgent(int m, const election::Event& event) {
     const auto* decision = std::get_if<election::Decision>(&action);
     if (decision == nullptr) continue;
     if (other_ != nullptr) NoteDecision(m, decision->row);
+    CheckTakeover(m, decision->row);
     if (std::string_view(decision->row) == "candidate.take" && n.state.forced_loss &&
         (n.state.attempt.cause == election::Cause::kForced || n.state.attempt.started < n.state.forced_until))
       upgrades_.loss_accepted = n.state.attempt.epoch;

@@ -129,6 +129,7 @@ void World::LoseDisk(int m) {
   d = {};
   d.gen = gen, d.conn_try = tries;
   nodes_[m].durable = {};
+  nodes_[m].keeps = false;
 }
 
 void World::ReviveNode(int m) {
@@ -164,6 +165,10 @@ void World::Begin(const Fault& f, int m, int n) {
       return BeginNet(f, m, n);
     case K::power_cut:
       return CutPower(f);
+    case K::snapshot:
+      return TakeSnapshots();
+    case K::old_volume:
+      return RestoreSnapshots(f, m);
     case K::switchover:
     case K::failover:
     case K::failover_force:

@@ -76,6 +76,8 @@ const Case kCases[] = {
     {Bug::kFormerAlone, "alone"},
     {Bug::kHeldFollows, "upgrades"},
     {Bug::kHoldAny, "behind"},
+    {Bug::kTrustsVolume, "snapshots"},
+    {Bug::kTrustsVolume, "volatile-stops"},
 };
 
 TEST(InjectedBugs, EachIsFound) {

@@ -3,6 +3,7 @@
 //   In async it may fail only while a shim or machine was paused past its deadline
 // - lost_write: In guarded and strict, every later primary has every acknowledged write, except after a
 //   forced failover or a takeover in async
+// - opens_behind, overwritten: S9 and S10, see snapshots.cc
 // - alone: A new primary acknowledges nothing without a standby while a healthy one is in reach, see standbys.cc
 // - two_histories: Nobody streams from a primary whose log does not continue its own
 // - given_up: An opening is not abandoned while its log is replayed

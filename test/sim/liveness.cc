@@ -128,6 +128,11 @@ bool World::MayGoOnWithout(uint32_t gone) const {
     return same && logs_.Contains(d.log, d.consistent) ? &nodes_[m] : nullptr;
   };
   if (r.durability != Durability::kAsync || !r.voters.empty()) {
+    const auto has_end = [&](const election::Member& member) {
+      const Node* n = left(member.name);
+      return n != nullptr && !member.no_failover && logs_.Contains(n->db.log, final_);
+    };
+    if (r.release.complete && std::none_of(r.members.begin(), r.members.end(), has_end)) return false;  // S9
     // Any q voters have a member with everything that was
     // acknowledged. (Another disk than the record's does not vote.)
     int32_t have = 0;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -125,6 +126,12 @@ struct Node {
   Epoch stored_site = 0;   // the highest Site::since that any disk of it ever had
   bool relied_on = false;  // see standbys.cc
   int64_t calm_at = 0;     // when the last fault that touched it is long enough ago
+  struct Volume {          // see snapshots.cc
+    Database db;
+    election::PersistentState durable;
+  };
+  std::optional<Volume> snapshot;
+  bool keeps = false;  // its status says that it has writes which the primary has lost
   Shim shim;
   Database db;
   std::vector<Item> db_deferred, shim_deferred;

@@ -111,6 +111,7 @@ const char* BugName(election::Bug m) {
       "NoPause",      "OpenAlone",    "NoTermStart",      "ReplayedIsAll", "OpenInTime",  "NumberIsHistory",
       "LogIsThere",   "CopyInMemory", "FullIsSaved",      "EarlyToken",    "TokenTwice",  "AnyEnd",
       "AnyGrantee",   "EarlySwap",    "FormerLeads",      "FormerAlone",   "HeldFollows", "HoldAny",
+      "TrustsVolume",
   };
   static_assert(sizeof(kNames) / sizeof(kNames[0]) == static_cast<size_t>(election::Bug::kCount),
                 "a bug has no name here");

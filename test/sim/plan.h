@@ -47,7 +47,7 @@ inline constexpr int kMainstaySource = 1, kForeignSource = 2;
                       X(restore_data) X(db_demote) X(cut_link) X(link_slow) X(promote) X(promote_force)      \
                           X(promote_stopped) X(demote) X(demote_force) X(source_stop) X(source_crash)        \
                               X(source_fork) X(source_follows) X(upgrade) X(undo_upgrade) X(finish_upgrade) X(failover_held) \
-                                  X(copy_site) X(switch_source)
+                                  X(copy_site) X(switch_source) X(snapshot) X(old_volume)
 
 enum class FaultKind : uint8_t {
 #define X(n) n,

@@ -69,6 +69,16 @@ void AddGeneral(std::vector<Profile>& p) {
   p.push_back({.name = "earlier", .members_lo = 1, .members_hi = 5, .storage_pm = 500, .weights = {
       {K::restore_data, 20}, {K::node_death, 6}, {K::agent_crash, 6}, {K::crash_mid_step, 10}, {K::pause_mid_step, 6}, {K::db_crash, 5}, {K::isolate, 8},
       {K::store_zombie, 6}, {K::store_mute, 4}, {K::cut_store, 5}, {K::shutdown, 4}, {K::switchover, 4}, {K::delete_lock, 2}, {K::engine_bad, 4}}});
+  // Volumes come back as older snapshots: while the others run, after a power cut, or after a shutdown.
+  p.push_back({.name = "snapshots", .members_lo = 2, .members_hi = 5, .noise = 1, .per_minute = 8, .aimed_pm = 0, .storage_pm = 500, .weights = {
+      {K::snapshot, 16}, {.kind = K::old_volume, .weight = 16, .lo_ms = 2000, .hi_ms = 30000}, {K::old_volume, 6, M::released, 0, 2000, 30000},
+      {K::shutdown, 8}, {K::switchover, 5}, {K::node_death, 4}, {K::db_crash, 3}, {K::wal_slow, 4}, {K::cut_pair, 3}}});
+  // Replicas are slow, or cut off, while their primary shuts down.
+  p.push_back({.name = "stops", .members_lo = 2, .members_hi = 4, .per_minute = 14, .aimed_pm = 0, .storage_pm = 500, .gone_pm = 300, .weights = {
+      {K::shutdown, 14, M::none, kPrimaryTarget, 2000, 90000}, {K::switchover, 4}, {K::wal_slow, 6, M::stopping}, {K::db_pause, 6, M::stopping, kOtherTarget, 500, 9000},
+      {K::db_crash, 4, M::stopping, kOtherTarget}, {K::isolate, 10, M::none, kPrimaryTarget, 5000, 30000, kButTheStore}, {K::node_death, 4}}});
+  p.push_back(p.back());
+  p.back().name = "volatile-stops", p.back().durability = 1, p.back().takeover = 2, p.back().volatile_data = true;
   // Everybody loses power, disks are full, replay lags.
   p.push_back({.name = "power", .members_lo = 2, .members_hi = 5, .storage_pm = 1000, .gone_pm = 200, .weights = {
       {K::power_cut, 12}, {K::disk_full, 6}, {K::replay_held, 8}, {K::node_death, 8}, {K::db_crash, 6}, {K::isolate, 8}, {K::cut_pair, 6},

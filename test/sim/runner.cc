@@ -150,6 +150,9 @@ void Totals::Add(const Outcome& o) {
   superseded += o.stats.superseded;
   rejoined += o.stats.rejoined;
   contested += o.stats.contested;
+  old_volumes += o.stats.old_volumes;
+  behind += o.stats.behind;
+  kept += o.stats.kept;
   upgraded += o.stats.upgraded;
   linked += o.stats.linked;
   undone += o.stats.undone;

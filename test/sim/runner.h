@@ -30,8 +30,8 @@ Plan Shrink(const Plan& plan, const std::string& invariant, double seconds);
 struct Totals {
   uint64_t runs = 0, steps = 0, events = 0, opens = 0, acks = 0, acquired = 0, faults = 0, kills = 0,
            gone = 0, replaying = 0, recycled = 0, same_number = 0, older_data = 0, full = 0, restored = 0,
-           proven = 0, flagged = 0, given_back = 0, superseded = 0, rejoined = 0, contested = 0, upgraded = 0,
-           linked = 0, undone = 0;
+           proven = 0, flagged = 0, given_back = 0, superseded = 0, rejoined = 0, contested = 0,
+           old_volumes = 0, behind = 0, kept = 0, upgraded = 0, linked = 0, undone = 0;
   double sim_hours = 0, wall = 0, converge_max = 0;
   void Add(const Outcome& o);
 };

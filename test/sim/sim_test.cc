@@ -83,6 +83,20 @@ TEST(Simulation, MajorUpgrades) {
   EXPECT_GT(totals.undone, 10U);
 }
 
+TEST(Simulation, OlderVolumesAndSlowReplicas) {
+  const char* const kProfiles[] = {"snapshots", "stops", "volatile-stops"};
+  Totals totals;
+  for (uint64_t seed = 1; totals.steps < 700000; seed++) {
+    const Plan plan = MakePlan(seed, kProfiles[seed % std::size(kProfiles)]);
+    const Outcome o = RunPlan(plan);
+    totals.Add(o);
+    ASSERT_EQ(o.violation.invariant, "") << Describe(plan, o);
+  }
+  EXPECT_GT(totals.old_volumes, 100U);
+  EXPECT_GT(totals.behind, 0U);
+  EXPECT_GT(totals.kept, 0U);
+}
+
 TEST(Simulation, SameSeedSameTrace) {
   uint64_t last = 0;
   for (uint64_t seed = 1; seed <= 20; seed++) {

@@ -19,6 +19,7 @@ Reach ReachOf(FaultKind kind) {
     case K::pause:
     case K::resume:
     case K::add_member:
+    case K::snapshot:
     case K::upgrade:
     case K::finish_upgrade:
       return Reach::kNobody;

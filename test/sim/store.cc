@@ -129,6 +129,7 @@ void World::Commit(int m, std::shared_ptr<const Record> record) {
       !r.release.released && (before == nullptr || before->epoch != r.epoch || before->holder != r.holder);
   if (other_ != nullptr) NoteSite(m, before.get());
   NoteUpgrade(m);
+  NoteRecordAfterSnapshot(m, before.get(), acquired);
   if (acquired) {
     stats_.acquired++;
     CheckTurns();

@@ -49,6 +49,8 @@ struct Stats {
   uint64_t contested = 0;  // promotions that were refused because a copy, or a former leader, had the grant
   // Major upgrades that were recorded, replicas that linked their own files, held members that took over.
   uint64_t upgraded = 0, linked = 0, undone = 0;
+  // Volumes that came back older, takeovers in async with less than was known, members that kept lost writes.
+  uint64_t old_volumes = 0, behind = 0, kept = 0;
   int64_t sim_ns = 0;
   int64_t converge_ns = 0;
   uint64_t hash = 1469598103934665603u;
@@ -246,6 +248,14 @@ class World {
   bool DiskFull(int m);
   bool SavePersistentState(int m, const election::PersistentState& memory);
   void CutPower(const Fault& f);
+  // ---- snapshots.cc ----
+  void TakeSnapshots();
+  void RestoreSnapshots(const Fault& f, int m);
+  uint64_t AcknowledgedPart(int m, Log head) const;
+  void CheckTakeover(int m, std::string_view row);
+  void NoteRecordAfterSnapshot(int m, const Record* before, bool acquired);
+  void CheckOverwrite(int m, int leader);
+  void PutSnapshotsRight();
   // ---- faults.cc ----
   void Strike(int index);
   void Begin(const Fault& f, int m, int n);
@@ -373,6 +383,10 @@ class World {
   int late_by_ = -1;
   Epoch restored_ = 0;  // epochs below were in use when somebody put an old lock back by hand
   Epoch floor_ = 0;     // acknowledgements of older epochs were given up (async takeover, forced failover)
+  Log final_;           // the log of the member that last released the lock with its end
+  uint32_t went_back_ = 0;  // members whose volumes came back older and still lack an acknowledged write
+  bool restored_volumes_ = false;
+  Log orphaned_;  // acknowledged, and lost by the holder itself while those who have it were away
   Violation violation_;
   Stats stats_;
   int64_t heartbeat_ = 0, probe_ = 0, store_timeout_ = 0, rpc_timeout_ = 0;

@@ -110,6 +110,7 @@ void PostgresEngine::BeginOperation() {
   links_.Interrupt();
   identity_until_ = MonoTime();
   board_.Clear(problem::kCannotRejoin);
+  board_.Clear(problem::kHasLostWrites);
 }
 
 void PostgresEngine::DropSessions() {
@@ -170,12 +171,22 @@ absl::Status PostgresEngine::Reinit(MonoTime deadline) {
 
 absl::Status PostgresEngine::Follow(const election::Member& leader, election::Epoch epoch,
                                     const std::string& cluster_id, MonoTime deadline) {
+  return FollowTarget({leader, epoch, cluster_id}, deadline);
+}
+
+absl::Status PostgresEngine::FollowKeeping(const election::Member& leader, election::Epoch epoch,
+                                           const std::string& cluster_id, MonoTime deadline) {
+  return FollowTarget({.member = leader, .epoch = epoch, .cluster_id = cluster_id, .keep_diverged = true},
+                      deadline);
+}
+
+absl::Status PostgresEngine::FollowTarget(Target target, MonoTime deadline) {
   BeginOperation();
   conf_.LoadRole();
   // A restarted agent did not see this member as primary, but clients may still be routed here.
   if (conf_.role().primary && options_.known_address) former_primary_.OnPrimary();
   MAINSTAY_RETURN_IF_ERROR(upgrader_.GiveUp(deadline));
-  absl::Status followed = follower_.Follow(leader, epoch, cluster_id, deadline);
+  absl::Status followed = follower_.Follow(std::move(target), deadline);
   postmaster_.NoteOutcome(followed);
   return followed;
 }

@@ -81,6 +81,8 @@ class PostgresEngine : public Engine {
   absl::StatusOr<std::string> Bootstrap(MonoTime deadline) override;
   absl::Status Follow(const election::Member& leader, election::Epoch epoch, const std::string& cluster_id,
                       MonoTime deadline) override;
+  absl::Status FollowKeeping(const election::Member& leader, election::Epoch epoch,
+                             const std::string& cluster_id, MonoTime deadline) override;
   absl::StatusOr<LogEnd> Freeze(const election::PersistentState& memory, MonoTime deadline) override;
   absl::StatusOr<LogEnd> Promote(const election::EngineRequest& op, MonoTime deadline) override;
   absl::StatusOr<LogEnd> Reopen(const election::EngineRequest& op, MonoTime deadline) override;
@@ -115,6 +117,7 @@ class PostgresEngine : public Engine {
   uint64_t Progress() const override { return board_.progress(); }
 
  private:
+  absl::Status FollowTarget(Target target, MonoTime deadline);
   explicit PostgresEngine(Options options);
 
   // engine.cc: common steps of all operations

@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
+#include "lib/problem/postgres.h"
 
 namespace mainstay::engine::postgres {
 
@@ -96,6 +97,26 @@ void Follower::CountLost(const election::Name& leader, const Position& at, const
   board_.AddLoss(std::move(loss));
 }
 
+absl::Status Follower::GiveUpWal(const Target& target, const PrimaryInfo& facts, const Position& at,
+                                 const Ancestry& ancestry) {
+  const bool restored = LeftByRestore(facts.lineage, at.timeline);
+  // A later timeline than the primary's comes from a promotion by hand, whose writes Mainstay never promised.
+  if (target.keep_diverged && !ancestry.harmless && !restored && at.timeline <= facts.lineage.current) {
+    const std::string text = absl::StrCat(
+        "this member has writes that the primary ", target.member.name, " has lost (", ancestry.why,
+        "), as when a primary's volume comes back as an older snapshot. They exist nowhere else, so this "
+        "member "
+        "keeps them and does not follow. Copy what you need from its database, then run `mainstay reinit ",
+        options_.member, "`");
+    board_.Set(problem::kHasLostWrites, text);
+    return absl::FailedPreconditionError(
+        absl::StrCat("these data are kept, because ", target.member.name, " has lost writes that they have"));
+  }
+  if (ancestry.abandoned) MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kAbandoned, true));
+  if (!restored) CountLost(target.member.name, at, ancestry);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Ancestry> Follower::Compare(Connection* session, const Target& target,
                                            const PrimaryInfo& facts, Position* at, MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(*at, wal_.OfStandby(deadline));
@@ -124,8 +145,7 @@ absl::Status Follower::AwaitStandbyLeader(Connection* session, const Target& tar
 absl::Status Follower::Discard(Connection* session, const Target& target, const PrimaryInfo& facts,
                                const Position& at, const Ancestry& ancestry, MonoTime deadline) {
   if (ancestry.log_gone) return CloneInstead(session, target, facts, ancestry.why, deadline);
-  if (ancestry.abandoned) MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kAbandoned, true));
-  if (!LeftByRestore(facts.lineage, at.timeline)) CountLost(target.member.name, at, ancestry);
+  MAINSTAY_RETURN_IF_ERROR(GiveUpWal(target, facts, at, ancestry));
   return Rejoin(session, target, facts, ancestry, deadline);
 }
 
@@ -222,8 +242,7 @@ absl::Status Follower::FollowClosed(Connection* session, const Target& target, c
     MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
     return StartAttached(target, deadline);
   }
-  if (ancestry.abandoned) MAINSTAY_RETURN_IF_ERROR(dir_.Set(Marker::kAbandoned, true));
-  if (!LeftByRestore(facts.lineage, at.timeline)) CountLost(target.member.name, at, ancestry);
+  MAINSTAY_RETURN_IF_ERROR(GiveUpWal(target, facts, at, ancestry));
   if (!ancestry.rewindable) return CloneInstead(session, target, facts, ancestry.why, deadline);
   const absl::Status replayed = rewinder_.AwaitReplayedOnDisk(
       at.offset, std::min(deadline, BootClock().Now() + guard_.Active().start_timeout));
@@ -241,15 +260,14 @@ absl::Status Follower::Foreign(const std::string& cluster_id) {
                    cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
 }
 
-absl::Status Follower::Follow(const election::Member& leader, election::Epoch epoch,
-                              const std::string& cluster_id, MonoTime deadline) {
+absl::Status Follower::Follow(Target target, MonoTime deadline) {
+  const election::Member& leader = target.member;
   if (leader.name == options_.member) return absl::InvalidArgumentError("a member cannot follow itself");
-  Target target{leader, epoch, cluster_id};
   if (absl::Status usable = dir_.CheckData(); !usable.ok()) {
     last_target_ = target;  // for a reinit
     return usable;
   }
-  MAINSTAY_RETURN_IF_ERROR(Foreign(cluster_id));
+  MAINSTAY_RETURN_IF_ERROR(Foreign(target.cluster_id));
   MAINSTAY_RETURN_IF_ERROR(binaries_.CheckVersions(deadline));
   last_target_ = target;
   MAINSTAY_ASSIGN_OR_RETURN(shim::State state, shim_.GetState(deadline));

@@ -45,8 +45,7 @@ class Follower {
            Detacher& detacher);
 
   // As in Engine. The role must be loaded (ConfStore::LoadRole).
-  absl::Status Follow(const election::Member& leader, election::Epoch epoch, const std::string& cluster_id,
-                      MonoTime deadline);
+  absl::Status Follow(Target target, MonoTime deadline);
   absl::Status Reinit(MonoTime deadline);
 
   // With each probe that finds it streaming: ends the backoff between clones, and removes former data.
@@ -75,6 +74,9 @@ class Follower {
                                   const Position& at, MonoTime deadline);
   absl::Status StartAttached(const Target& target, MonoTime deadline);
   void CountLost(const election::Name& leader, const Position& at, const Ancestry& ancestry);
+  // Precedes the rewind or clone of data that have WAL which the target lacks; fails if they must be kept.
+  absl::Status GiveUpWal(const Target& target, const PrimaryInfo& facts, const Position& at,
+                         const Ancestry& ancestry);
   absl::Status FollowRunning(Connection* session, const Target& target, const PrimaryInfo& facts,
                              MonoTime deadline);
   absl::Status FollowStopped(Connection* session, const Target& target, const PrimaryInfo& facts,

@@ -44,8 +44,9 @@ struct Target {  // the primary to follow
   election::Member member;
   election::Epoch epoch = 0;
   std::string cluster_id;
-  std::string why;         // why the data are cloned again, for messages
-  bool following = false;  // it is a standby leader
+  std::string why;             // why the data are cloned again, for messages
+  bool following = false;      // it is a standby leader
+  bool keep_diverged = false;  // as in election::EngineRequest
   // Of the source:
   election::Site site;   // this cluster's; without an id, for its first copy
   std::string own_conf;  // the postgresql.conf that replaces the source's in a copy

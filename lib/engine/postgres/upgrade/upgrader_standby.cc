@@ -159,7 +159,7 @@ void Upgrader::KeepWalIfUndone(const election::PersistentState& memory, MonoTime
 absl::Status Upgrader::Follow(const election::EngineRequest& op, MonoTime deadline) {
   const Target target{op.leader, op.epoch, op.memory.cluster_id};
   if (dir_.Empty() || dir_.SystemId().value_or("") == target.cluster_id)  // the last probe is out of date
-    return follower_.Follow(op.leader, op.epoch, target.cluster_id, deadline);
+    return follower_.Follow({op.leader, op.epoch, target.cluster_id}, deadline);
   std::unique_ptr<Connection> session;
   MAINSTAY_ASSIGN_OR_RETURN(const PrimaryInfo facts, AwaitPrimary(target, &session, deadline));
   // The primary has refused the upgrade for those that it knew.
@@ -172,7 +172,7 @@ absl::Status Upgrader::Follow(const election::EngineRequest& op, MonoTime deadli
   board_.SetActivity("");
   if (linked.ok()) {
     Log(LogLevel::kInfo, "postgres", "upgraded without a copy", {{"leader", target.member.name}});
-    return follower_.Follow(op.leader, op.epoch, target.cluster_id, deadline);
+    return follower_.Follow({op.leader, op.epoch, target.cluster_id}, deadline);
   }
   if (MayPass(linked) || dir_.SystemId().value_or("") == target.cluster_id) return linked;
   MAINSTAY_RETURN_IF_ERROR(GiveUp(deadline));
