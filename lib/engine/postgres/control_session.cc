@@ -16,6 +16,18 @@ constexpr char kHome[] =
     " (SELECT datconnlimit FROM pg_catalog.pg_database WHERE datname OPERATOR(pg_catalog.=) 'postgres')";
 constexpr int kHalfDropped = -2;  // datconnlimit after an interrupted DROP DATABASE
 
+// Idle clients go too, or a pool would retry on them at once; Mainstay's own idle sessions stay. A walsender in a
+// transaction copies tables for a subscriber.
+constexpr char kEndClients[] =
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND CASE "
+    "backend_type"
+    " WHEN 'client backend' THEN (state = 'idle' AND usename IN ($1, current_user)) IS NOT TRUE"
+    " WHEN 'walsender' THEN datid IS NOT NULL AND xact_start IS NOT NULL END";
+
+// A standby that is past max_standby_streaming_delay cancels any statement that is in replay's way, however short.
+constexpr char kCancelledByReplay[] = "40001";
+constexpr int kMostReplayRetries = 5;
+
 }  // namespace
 
 ControlSession::ControlSession(const Instance& instance, OwnAccess& own_access)
@@ -78,6 +90,7 @@ absl::StatusOr<Rows> ControlSession::Sql(const char* sql, const std::vector<std:
     const bool fresh = !session_.open() && !session_.connecting();
     MAINSTAY_RETURN_IF_ERROR(Connect(deadline));
     absl::StatusOr<Rows> rows = session_.Query(sql, parameters, deadline);
+    if (SqlState(rows.status()) == kCancelledByReplay && attempt < kMostReplayRetries) continue;
     if (rows.ok() || fresh || attempt > 0 || session_.open() || !absl::IsUnavailable(rows.status()))
       return rows;
   }
@@ -89,11 +102,7 @@ absl::StatusOr<bool> ControlSession::InRecovery(MonoTime deadline) {
 }
 
 absl::Status ControlSession::EndClients(MonoTime deadline) {
-  return Sql("SELECT pg_catalog.pg_terminate_backend(pid) FROM pg_catalog.pg_stat_activity"
-             " WHERE backend_type OPERATOR(pg_catalog.=) 'client backend' AND pid OPERATOR(pg_catalog.<>) "
-             "pg_catalog.pg_backend_pid()",
-             {}, deadline)
-      .status();
+  return Sql(kEndClients, {options_.agent_role}, deadline).status();
 }
 
 // Users may drop the database postgres or disallow connections: the manual says that the server does not need

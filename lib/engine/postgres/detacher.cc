@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/backoff.h"
-#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/sql/traits.h"
 
@@ -30,19 +29,32 @@ constexpr char kStartupWaits[] =
 
 }  // namespace
 
-Detacher::Detacher(const Instance& instance, ControlSession& control, ConfStore& conf)
-    : options_(instance.options), canceller_(instance.canceller), control_(control), conf_(conf) {}
+Detacher::Detacher(const Instance& instance, ControlSession& control, ConfStore& conf,
+                   ReplayUnblocker& unblocker)
+    : options_(instance.options),
+      canceller_(instance.canceller),
+      control_(control),
+      conf_(conf),
+      unblocker_(unblocker) {}
+
+absl::Status Detacher::MeetPostmaster(MonoTime deadline) {
+  Connection fresh(&canceller_);
+  for (;;) {
+    const absl::Status met =
+        fresh.ConnectOrResume(control_.Local(options_.superuser, options_.socket_dir, 1000),
+                              std::min(deadline, BootClock().Now() + milliseconds(50)));
+    // Any answer of the server will do, also "too many clients"; silence will not.
+    if (met.ok() || !SqlState(met).empty()) return absl::OkStatus();
+    if (!absl::IsDeadlineExceeded(met) || BootClock().Now() >= deadline) return met;
+    MAINSTAY_RETURN_IF_ERROR(unblocker_.Poll(deadline));  // logins queue behind replay's wait for a catalog
+  }
+}
 
 // Once the postmaster answers a connection made after the reload, it has signalled its children. The startup
 // process confirms a pause only right after handling signals. So "paused" proves that it has read the new
 // files.
 absl::Status Detacher::ConfirmReread(MonoTime deadline) {
-  Connection fresh(&canceller_);
-  const absl::Status met =
-      fresh.Connect(control_.Local(options_.superuser, options_.socket_dir, 1000), deadline);
-  // Any answer of the server will do, also "too many clients"; silence will not.
-  if (!met.ok() && SqlState(met).empty()) return met;
-  fresh.Close();
+  MAINSTAY_RETURN_IF_ERROR(MeetPostmaster(deadline));
   // An administrator's pause would be mistaken for the proof, and would keep a frozen standby from replaying.
   MAINSTAY_ASSIGN_OR_RETURN(const Rows paused,
                             control_.Sql("SELECT pg_catalog.pg_is_wal_replay_paused()", {}, deadline));
@@ -61,6 +73,7 @@ absl::Status Detacher::ConfirmReread(MonoTime deadline) {
     const auto rows = control_.Sql("SELECT pg_catalog.pg_get_wal_replay_pause_state()", {}, deadline);
     status = rows.status();
     if (status.ok() && rows->text(0, 0) == "paused") break;
+    if (status.ok()) status = unblocker_.Poll(deadline);
     if (status.ok()) status = canceller_.Sleep(backoff.NextDelay(), deadline);
   }
   // Never leave it paused: a frozen standby must be able to replay to its end.
@@ -72,31 +85,13 @@ absl::Status Detacher::ConfirmReread(MonoTime deadline) {
   return resumed;
 }
 
-// A recovery conflict with a client's query delays the end of the stream, so clients are disconnected after
-// 100 ms.
-absl::Status Detacher::UnblockReplay(MonoTime began, int* stage, MonoTime deadline) {
-  if (*stage > 0 || BootClock().Now() - began < milliseconds(100)) return absl::OkStatus();
-  *stage = 1;
-  Log(LogLevel::kWarn, "postgres",
-      "replay keeps the WAL stream from stopping: disconnecting the clients of this standby");
-  return control_.EndClients(deadline);
-}
-
 absl::StatusOr<bool> Detacher::StillAttached(MonoTime deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql(kAttached, {}, deadline));
   return rows.truth(0, 0);
 }
 
 absl::Status Detacher::Detach(MonoTime deadline) {
-  const MonoTime began = BootClock().Now();
-  // The first attempt has a short timeout, to leave time for ending a recovery conflict.
-  absl::Status reread = ConfirmReread(std::min(deadline, began + milliseconds(150)));
-  int stage = 0;
-  if (absl::IsDeadlineExceeded(reread) && BootClock().Now() < deadline) {
-    MAINSTAY_RETURN_IF_ERROR(UnblockReplay(began, &stage, deadline));
-    reread = ConfirmReread(deadline);
-  }
-  MAINSTAY_RETURN_IF_ERROR(reread);
+  MAINSTAY_RETURN_IF_ERROR(ConfirmReread(deadline));
   Backoff backoff(std::chrono::microseconds(300), milliseconds(3));
   int seen_quiet = 0;
   for (;;) {
@@ -109,7 +104,7 @@ absl::Status Detacher::Detach(MonoTime deadline) {
     // walreceiver. Two such observations in a row suffice.
     if (quiet && (wait == "RecoveryRetrieveRetryInterval" || ++seen_quiet >= 2)) return absl::OkStatus();
     if (!quiet) seen_quiet = 0;
-    MAINSTAY_RETURN_IF_ERROR(UnblockReplay(began, &stage, deadline));
+    MAINSTAY_RETURN_IF_ERROR(unblocker_.Poll(deadline));
     absl::Status slept = canceller_.Sleep(backoff.NextDelay(), deadline);
     if (absl::IsDeadlineExceeded(slept)) {
       return absl::DeadlineExceededError(

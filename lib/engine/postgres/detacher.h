@@ -16,12 +16,13 @@
 #include "lib/engine/postgres/conf_store.h"
 #include "lib/engine/postgres/control_session.h"
 #include "lib/engine/postgres/instance.h"
+#include "lib/engine/postgres/replay_unblocker.h"
 
 namespace mainstay::engine::postgres {
 
 class Detacher {
  public:
-  Detacher(const Instance& instance, ControlSession& control, ConfStore& conf);
+  Detacher(const Instance& instance, ControlSession& control, ConfStore& conf, ReplayUnblocker& unblocker);
 
   // Call after a role without a primary was written and reloaded.
   absl::Status Detach(MonoTime deadline);
@@ -29,13 +30,14 @@ class Detacher {
   absl::StatusOr<bool> StillAttached(MonoTime deadline);
 
  private:
+  absl::Status MeetPostmaster(MonoTime deadline);
   absl::Status ConfirmReread(MonoTime deadline);
-  absl::Status UnblockReplay(MonoTime began, int* stage, MonoTime deadline);
 
   const Options& options_;
   const Canceller& canceller_;
   ControlSession& control_;
   ConfStore& conf_;
+  ReplayUnblocker& unblocker_;
 };
 
 }  // namespace mainstay::engine::postgres

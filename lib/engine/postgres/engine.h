@@ -51,6 +51,7 @@
 #include "lib/engine/postgres/pools.h"
 #include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/primary_client.h"
+#include "lib/engine/postgres/replay_unblocker.h"
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/source/follower.h"
@@ -138,7 +139,6 @@ class PostgresEngine : public Engine {
   absl::StatusOr<LogEnd> PromoteStandby(const election::EngineRequest& op, MonoTime deadline);
   absl::Status TriggerPromotion(MonoTime* deadline);
   absl::Status AwaitOpened(MonoTime* deadline);
-  absl::Status EndConflict(MonoTime deadline);
 
   // opening.cc
   absl::StatusOr<LogEnd> FinishOpening(const election::EngineRequest& op, uint32_t old_timeline,
@@ -248,6 +248,7 @@ class PostgresEngine : public Engine {
   Peers peers_;
   ReplicationSlots slots_;
   Postmaster postmaster_;
+  ReplayUnblocker unblocker_{instance_, control_, conf_};
   Detacher detacher_;
   Follower follower_;
   SourceFollower source_;

@@ -16,7 +16,7 @@ using std::chrono::seconds;
 
 Follower::Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control,
                    ConfStore& conf, WalPosition& wal, PrimaryClient& leader, ReplicationSlots& slots,
-                   Postmaster& postmaster, Detacher& detacher)
+                   Postmaster& postmaster, Detacher& detacher, ReplayUnblocker& unblocker)
     : options_(instance.options),
       dir_(instance.dir),
       canceller_(instance.canceller),
@@ -31,8 +31,9 @@ Follower::Follower(const Instance& instance, const SettingsGuard& guard, Control
       slots_(slots),
       postmaster_(postmaster),
       detacher_(detacher),
+      unblocker_(unblocker),
       comparer_(instance),
-      rewinder_(instance, control, conf, leader, postmaster),
+      rewinder_(instance, control, conf, leader, postmaster, unblocker),
       cloner_(instance, guard, conf, wal, leader, postmaster) {}
 
 absl::Status Follower::Attach(const Target& target, MonoTime deadline) {
@@ -197,7 +198,11 @@ absl::Status Follower::FollowRunning(Connection* session, const Target& target, 
     if (stopped) return FollowStopped(session, target, facts, deadline);
   }
   MAINSTAY_RETURN_IF_ERROR(leader_.EnsureSlot(session, target, deadline));
-  return Attach(target, deadline);
+  // Commits of a new term wait for this standby. Within a term, a pause is the administrator's business.
+  if (!same || conf_.role().epoch != target.epoch)
+    MAINSTAY_RETURN_IF_ERROR(control_.Sql("SELECT pg_catalog.pg_wal_replay_resume()", {}, deadline).status());
+  MAINSTAY_RETURN_IF_ERROR(Attach(target, deadline));
+  return unblocker_.AwaitStream(facts.timeline, deadline);
 }
 
 absl::Status Follower::FollowStopped(Connection* session, const Target& target, const PrimaryInfo& facts,

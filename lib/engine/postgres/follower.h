@@ -28,6 +28,7 @@
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/primary_client.h"
+#include "lib/engine/postgres/replay_unblocker.h"
 #include "lib/engine/postgres/rewinder.h"
 #include "lib/engine/postgres/slots.h"
 #include "lib/engine/postgres/status_board.h"
@@ -42,7 +43,7 @@ class Follower {
  public:
   Follower(const Instance& instance, const SettingsGuard& guard, ControlSession& control, ConfStore& conf,
            WalPosition& wal, PrimaryClient& leader, ReplicationSlots& slots, Postmaster& postmaster,
-           Detacher& detacher);
+           Detacher& detacher, ReplayUnblocker& unblocker);
 
   // As in Engine. The role must be loaded (ConfStore::LoadRole).
   absl::Status Follow(Target target, MonoTime deadline);
@@ -111,6 +112,7 @@ class Follower {
   ReplicationSlots& slots_;
   Postmaster& postmaster_;
   Detacher& detacher_;
+  ReplayUnblocker& unblocker_;
 
   WalComparer comparer_;
   Rewinder rewinder_;

@@ -241,6 +241,7 @@ void PostgresEngine::ProbeRunning(const shim::State& state, MonoTime deadline, D
   WatchClients(*report, deadline);
   upgrader_.Upkeep(*report, deadline);
   collations_.Step(report->writable && conf_.role().primary, deadline);
+  if (rows->truth(0, kIsStandby)) unblocker_.Step(*report, deadline);
 }
 
 DbReport PostgresEngine::Probe(MonoTime deadline) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
 #include "lib/engine/postgres/sql/names.h"
@@ -15,22 +14,6 @@ namespace mainstay::engine::postgres {
 using std::chrono::milliseconds;
 
 constexpr uint64_t kMinBytesToReport = 16 << 20;
-
-// A recovery conflict can block replay for as long as max_standby_streaming_delay allows, possibly forever.
-absl::Status PostgresEngine::EndConflict(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const Rows rows, control_.Sql("SELECT wait_event FROM pg_catalog.pg_stat_activity WHERE backend_type "
-                                    "OPERATOR(pg_catalog.=) 'startup'"
-                                    " AND (wait_event OPERATOR(pg_catalog.~~) 'RecoveryConflict%'"
-                                    " OR wait_event OPERATOR(pg_catalog.=) 'BufferCleanup'"  // 19's BufferPin
-                                    " OR wait_event_type OPERATOR(pg_catalog.=) ANY ('{Lock,BufferPin}'))",
-                                    {}, deadline));
-  if (rows.size() == 0) return absl::OkStatus();
-  Log(LogLevel::kWarn, "postgres",
-      "a client's query blocks the promotion: disconnecting the clients of this standby",
-      {{"startup_process", rows.text(0, 0)}});
-  return control_.EndClients(deadline);
-}
 
 absl::Status PostgresEngine::TriggerPromotion(MonoTime* deadline) {
   MAINSTAY_ASSIGN_OR_RETURN(const Rows asked,
@@ -45,7 +28,6 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
   const Duration patience = *deadline - BootClock().Now();
   Duration pause = milliseconds(1);
   uint64_t replayed = 0, end = 0;
-  MonoTime moved = BootClock().Now();
   for (;;) {
     MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, control_.Sql("SELECT pg_catalog.pg_is_in_recovery(), "
                                                             "pg_catalog.pg_last_wal_replay_lsn(),"
@@ -56,14 +38,12 @@ absl::Status PostgresEngine::AwaitOpened(MonoTime* deadline) {
     end = std::max({end, rows.lsn(0, 2), wal_.known_end_on_disk()});
     if (const uint64_t at = rows.lsn(0, 1); at > replayed) {
       replayed = at;
-      moved = now;
       *deadline = std::max(*deadline, now + patience);
       board_.NoteProgress();
       if (end > at + kMinBytesToReport)
         board_.SetActivity(absl::StrCat("replaying, ", (end - at) >> 20, " MB left"));
-    } else if (now - moved > milliseconds(100)) {
-      MAINSTAY_RETURN_IF_ERROR(EndConflict(*deadline));
-      moved = now;  // give the clients a moment to exit
+    } else {
+      MAINSTAY_RETURN_IF_ERROR(unblocker_.Poll(*deadline));
     }
     if (absl::Status slept = canceller_.Sleep(pause, *deadline); !slept.ok()) {
       if (!absl::IsDeadlineExceeded(slept)) return slept;

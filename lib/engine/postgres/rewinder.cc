@@ -28,7 +28,7 @@ bool HasLogToReplay(const DataDir& dir) {
 }  // namespace
 
 Rewinder::Rewinder(const Instance& instance, ControlSession& control, ConfStore& conf,
-                   const PrimaryClient& leader, Postmaster& postmaster)
+                   const PrimaryClient& leader, Postmaster& postmaster, ReplayUnblocker& unblocker)
     : options_(instance.options),
       dir_(instance.dir),
       canceller_(instance.canceller),
@@ -38,7 +38,8 @@ Rewinder::Rewinder(const Instance& instance, ControlSession& control, ConfStore&
       control_(control),
       conf_(conf),
       leader_(leader),
-      postmaster_(postmaster) {}
+      postmaster_(postmaster),
+      unblocker_(unblocker) {}
 
 // `*touched`: the data may have been changed, so only a clone helps when this failed.
 absl::Status Rewinder::RewindOnce(const Target& target, bool* touched, MonoTime deadline) {
@@ -103,6 +104,7 @@ absl::Status Rewinder::AwaitReplayed(MonoTime deadline) {
     status = rows.status();
     // The startup process waits for more WAL only when it has replayed all local WAL.
     if (status.ok() && rows->text(0, 0) == "RecoveryRetrieveRetryInterval") break;
+    if (status.ok()) status = unblocker_.Poll(deadline);
     if (status.ok()) status = canceller_.Sleep(std::chrono::milliseconds(20), deadline);
   }
   board_.SetActivity("");

@@ -18,6 +18,7 @@
 #include "lib/engine/postgres/instance.h"
 #include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/primary_client.h"
+#include "lib/engine/postgres/replay_unblocker.h"
 #include "lib/engine/postgres/status_board.h"
 #include "lib/shim/client.h"
 
@@ -26,7 +27,7 @@ namespace mainstay::engine::postgres {
 class Rewinder {
  public:
   Rewinder(const Instance& instance, ControlSession& control, ConfStore& conf, const PrimaryClient& leader,
-           Postmaster& postmaster);
+           Postmaster& postmaster, ReplayUnblocker& unblocker);
 
   absl::Status AwaitReplayed(MonoTime deadline);
   absl::Status AwaitReplayedOnDisk(uint64_t end,
@@ -44,6 +45,7 @@ class Rewinder {
   ConfStore& conf_;
   const PrimaryClient& leader_;
   Postmaster& postmaster_;
+  ReplayUnblocker& unblocker_;
 };
 
 }  // namespace mainstay::engine::postgres
