@@ -176,7 +176,9 @@ void ClusteredNode::OnNode(const NodeView& view) {
     trouble = "its thread does not return; check the volumes of the data and the lock";
   trouble_.Add(std::move(trouble), now);
   queue_doubt_.Add(s.queue_doubt, now);
-  node_->SetWaitingForCluster(view.blank && absl::StartsWith(s.own_row, "wait."));
+  unknown_data_ = s.own_row == rabbitmq::cluster::kWaitsBesideUnknownData ? s.own_sentence : "";
+  node_->SetWaitingForCluster(s.own_row == rabbitmq::cluster::kWaitsBesideUnknownData ||
+                              (view.blank && absl::StartsWith(s.own_row, "wait.")));
   node_->SetActivity(s.own_row == "run" ? "" : s.own_sentence);
   node_->SetOutOfService(s.in_service ? "" : s.own_sentence);
   if (may_stop_ && view.shim_connected && !view.running) std::exchange(may_stop_, nullptr)();
@@ -283,6 +285,7 @@ problem::List ClusteredNode::Warnings() const {
   problem::List out;
   problem::Add(&out, problem::kMaintenanceFails, not_started_);
   problem::Add(&out, problem::kMembersRefused, members_refused_);
+  problem::Add(&out, problem::kUnknownBrokerData, unknown_data_);
   if (const std::string error = trouble_.Lasting(); !error.empty())
     problem::Add(
         &out, problem::kMaintenanceFails,

@@ -70,6 +70,7 @@ class ClusteredNode : public Maintenance {
   std::shared_ptr<rabbitmq::cluster::Maintainer> maintainer_;
   NodeControl* node_ = nullptr;
   std::string not_started_, members_refused_;  // warnings
+  std::string unknown_data_;
   problem::FailureStreak trouble_, queue_doubt_;
   std::function<void()> may_stop_;  // set while the container terminates and its broker still runs
 };

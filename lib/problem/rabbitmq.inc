@@ -41,6 +41,9 @@ MAINSTAY_PROBLEM(kNotInspected, "rabbitmq.not-inspected", kOther, kRisk, kLastin
 MAINSTAY_PROBLEM(kNoMaintenanceLeader, "rabbitmq.no-leader", kLock, kWarning, kLasting,
     "There is no maintenance leader",
     "Check the connection to the Kubernetes API server, or the lock's directory.")
+MAINSTAY_PROBLEM(kUnknownBrokerData, "rabbitmq.unknown-data", kDatabase, kWarning, kLasting,
+    "The member has no data, but another node's are on its volume",
+    "Move those data into the data directory, or do what the warning says to do without them.")
 MAINSTAY_PROBLEM(kMaintenanceFails, "rabbitmq.maintenance-fails", kOther, kWarning, kLasting,
     "Cluster maintenance could not start, or keeps failing",
     "Remove the cause that the error names.")

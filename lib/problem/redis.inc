@@ -74,6 +74,9 @@ MAINSTAY_PROBLEM(kRedisExposed, "redis.exposed", kDatabase, kWarning, kLasting,
 MAINSTAY_PROBLEM(kRedisPriorData, "redis.prior-data", kDatabase, kWarning, kLasting,
     "The data directory has data from before the cluster",
     "Run `mainstay why` to see whether they are adopted.")
+MAINSTAY_PROBLEM(kRedisUnknownData, "redis.unknown-data", kDatabase, kWarning, kLasting,
+    "The member has no data, but another server's are on its volume",
+    "Move those data into the data directory, or create the file that is named.")
 MAINSTAY_PROBLEM(kRedisOldFiles, "redis.old-files", kDatabase, kWarning, kLasting,
     "A restore or a repair has left files or a note",
     "Check the data, then delete the folder that is named.")

@@ -73,6 +73,7 @@ mainstay_cluster_test(rabbit_backup 900 long)
 mainstay_cluster_test(rabbit_agents 1500 long)
 # What a member takes with it when it leaves: classic queues, streams, replicas.
 mainstay_cluster_test(rabbit_removal 900 long)
+mainstay_cluster_test(rabbit_unknown_data 300 long)
 # Where the server is RabbitMQ 4.2 (./dev test --versions): without a majority.
 mainstay_cluster_test(rabbit_khepri 1800 long)
 mainstay_cluster_test(rabbit_restarts 900 long)
@@ -132,6 +133,8 @@ mainstay_cluster_test(slow_server 400 long)
 # Clients have every connection when a member returns.
 mainstay_cluster_test(full_pool 400 long)
 mainstay_cluster_test(durability 290 long)
+# Reports on the standbys hold up the replay that a failover needs.
+mainstay_cluster_test(blocked_replay 600 long)
 mainstay_cluster_test(accounts 290 long)
 mainstay_cluster_test(any_image 200 long)
 mainstay_cluster_test(init_scripts 400 long)

@@ -34,6 +34,11 @@ def private_mounts() -> None:
     run("mount", "--make-rprivate", "/")
 
 
+def make_volume(folder: str) -> None:
+    """Makes the folder a mount point, as a pod's volume is. The janitor of its scratch folder undoes that."""
+    run("mount", "--bind", folder, folder)
+
+
 class Shelf:
     """Where the files with the disks lie: memory, so that thousands of fsyncs cost nothing."""
     def __init__(self, scratch, size: str = "8g") -> None:

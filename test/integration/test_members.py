@@ -7,6 +7,7 @@ import time
 import unittest
 from unittest import mock
 
+import disks
 import procs
 from base import BOUND, ClusterCase, main, say
 from harness import PG_BIN, Cluster, Member
@@ -195,6 +196,42 @@ class TakenOver(unittest.TestCase):
             c.wait_primary(BOUND, other_than=a)
             a.start()
             c.standbys_have(c.wait_ready(BOUND), BOUND)
+            self.assertEqual([m.superuser("SELECT i FROM kept") for m in c.members], ["42"] * 3)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root: a mount")
+    def test_no_cluster_is_created_beside_another_charts_database(self):
+        """The chart's pgdata/ on a volume of Bitnami's chart, of Zalando's operator and of the official image."""
+        with Cluster(3, profile="fast") as c:
+            a = c.members[0]
+            volume = os.path.dirname(a.data_dir)
+            disks.make_volume(volume)
+            run = self.server(c, a)
+            run("pg_ctl", "-w", "-D", a.data_dir, "stop")
+            theirs, a.data_dir = a.data_dir, os.path.join(volume, "pgdata")
+            for name in ("postgresql.conf", "pg_hba.conf"):  # Bitnami keeps them outside the volume
+                os.remove(os.path.join(theirs, name))
+
+            def told(words):
+                c.wait(f"a tells '{words}'", lambda: words in " ".join((a.status() or {}).get("warnings", [])), BOUND)
+            c.start()
+            told(f"{theirs} has")
+            told(f"touch {a.data_dir}.mainstay.shared-volume")
+            time.sleep(8)  # more than twice the lease
+            os.chown(theirs, 1001, 1001)  # Bitnami's user
+            told(f"{theirs} may have")
+            c.own(theirs)
+            for layout in ("pgroot/data", "18/docker"):
+                moved = os.path.join(volume, layout)
+                os.makedirs(os.path.dirname(moved), 0o755)
+                os.rename(theirs, moved)
+                theirs = moved
+                told(f"{theirs} has")
+            self.assertEqual([(m.status()["leader"], os.path.exists(m.data_dir)) for m in c.members], [("", False)] * 3)
+            self.assertNotEqual(a.ctl("status", "--check=all", check=False).returncode, 0)
+
+            os.rename(theirs, a.data_dir)
+            c.prepare()
+            self.assertIs(c.wait_ready(BOUND), a)
             self.assertEqual([m.superuser("SELECT i FROM kept") for m in c.members], ["42"] * 3)
 
     def test_nothing_is_made_over_data_that_are_not_whole(self):

@@ -8,6 +8,7 @@ import subprocess
 import time
 import unittest
 
+import disks
 from base import BOUND, main
 from redis_harness import REDIS_BIN, RedisCluster
 from redis_servers import Wire, encode
@@ -90,6 +91,36 @@ class Prior(unittest.TestCase):
                 self.assertIs(c.wait_ready(BOUND), c.members[which])
                 self.sizes(c, 1000)
                 c.close()
+
+    def beside_another_charts_files(self):
+        """Bitnami and the official image save into the volume's root. Returns a cluster that waits, and its member with that volume."""
+        c = self.cluster()
+        a = c.members[0]
+        volume = os.path.dirname(a.data_dir)
+        disks.make_volume(volume)
+        c.own(shutil.copy(os.path.join(self.dump(c, "k", 1000), "dump.rdb"), volume))
+        c.start()
+        c.wait("the folder is named", lambda: f"{volume} has" in " ".join((a.status() or {}).get("warnings", [])), BOUND)
+        self.assertIn("redis.unknown-data", [p["id"] for p in a.status()["problems"]])
+        time.sleep(8)  # more than twice the lease
+        self.assertEqual([m.status()["leader"] for m in c.members], [""] * 3)
+        return c, a
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root: a mount")
+    def test_files_beside_the_data_directory_are_waited_for(self):
+        c, a = self.beside_another_charts_files()
+        os.rename(os.path.join(a.data_dir, "..", "dump.rdb"), os.path.join(a.data_dir, "dump.rdb"))
+        self.assertIs(c.wait_ready(BOUND), a)
+        self.sizes(c, 1000)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root: a mount")
+    def test_files_beside_the_data_directory_are_left_alone_on_request(self):
+        c, a = self.beside_another_charts_files()
+        with open(a.data_dir + ".mainstay.shared-volume", "w", encoding="ascii"):
+            pass
+        c.wait_ready(BOUND)
+        self.sizes(c, 0)
+        self.assertTrue(os.path.exists(os.path.join(a.data_dir, "..", "dump.rdb")))
 
     def test_a_member_that_comes_late_keeps_its_files(self):
         c = self.cluster()

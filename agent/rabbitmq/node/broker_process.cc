@@ -135,6 +135,7 @@ void BrokerProcess::Start(const rabbitmq::StartPlan& plan, Done done) {
         MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim->GetState(BootClock().Now() + kExecuted));
         // The files must stay true of a running broker.
         if (state.running()) return absl::FailedPreconditionError("the broker is already running");
+        MAINSTAY_RETURN_IF_ERROR(rabbitmq::cluster::CheckNoDataNearby(config.data_dir));
         MAINSTAY_RETURN_IF_ERROR(PrepareTransport(config, plan, state.flags, &conf));
         MAINSTAY_RETURN_IF_ERROR(WriteFiles(config, conf, plan));
         MAINSTAY_RETURN_IF_ERROR(NoteRestore(config, plan, restores));

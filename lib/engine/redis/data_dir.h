@@ -28,6 +28,8 @@ class DataDir {
   bool IsKnownProcess(const Info& info) const;  // the one that holds the data as the election knows them
   void Identify(election::DbReport* report) const;
   AofFiles ReadAof() const;
+  // FailedPrecondition: this member never had data, and another server's are nearby (unknown_data.h).
+  absl::Status CheckNoDataNearby() const;
 
   // These only while no server runs.
   void CleanUp();

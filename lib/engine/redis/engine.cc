@@ -9,6 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/redis/conf/conf.h"
+#include "lib/problem/redis.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -103,6 +104,8 @@ election::DbReport RedisEngine::Probe(MonoTime deadline) {
   const auto state = shim_status_.Ask(&shim_, deadline);
   if (!state.ok()) return report;
   fence_guard_.Notice(*state);
+  // First, so that files that somebody is moving in are seen in one of the two places.
+  const absl::Status nearby = dir_.CheckNoDataNearby();
   dir_.SeePriorData(state->running());
   dir_.SeeOldFolders();
   dir_.Identify(&report);
@@ -111,6 +114,8 @@ election::DbReport RedisEngine::Probe(MonoTime deadline) {
   } else {
     prober_.ProbeRunning(*state, deadline, &report);
   }
+  board_.Set(problem::kRedisUnknownData, std::string(nearby.message()));
+  if (!nearby.ok()) report.empty = false;  // so that nobody bootstraps
   source_.Report(&report);
   report.tls_port = tls_.port();
   return report;

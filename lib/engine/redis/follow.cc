@@ -121,6 +121,7 @@ absl::Status RedisEngine::Follow(const election::Member& leader, election::Epoch
                                  const std::string& cluster_id, MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
+  MAINSTAY_RETURN_IF_ERROR(dir_.CheckNoDataNearby());
   // A restarted agent did not see that this member was primary.
   if (options_.known_address && data_.epoch != 0 && data_.following == 0 && !data_.unopened)
     clients_.OnPrimary();

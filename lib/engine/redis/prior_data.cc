@@ -7,11 +7,13 @@
 
 #include <sys/stat.h>
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
+#include "lib/base/unknown_data.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/common/restore_note.h"
 #include "lib/engine/redis/data/restored.h"
@@ -42,7 +44,25 @@ bool IsOld(absl::string_view name) {
                      [](char c) { return absl::ascii_isdigit(static_cast<unsigned char>(c)); });
 }
 
+bool IsOwnFolder(absl::string_view name) {
+  return IsOld(name) || absl::StartsWith(name, kBeforeRestore) || name == kRestoredFolder ||
+         name == kDamagedFolder || name == "appendonlydir";
+}
+
+// By their endings, because dbfilename and appendfilename are free.
+bool HasSavedFiles(const std::string& /*dir*/, const std::vector<std::string>& names) {
+  return std::any_of(names.begin(), names.end(), [](const std::string& name) {
+    return name == "appendonlydir" || name.ends_with(".rdb") || name.ends_with(".aof");
+  });
+}
+
 }  // namespace
+
+absl::Status DataDir::CheckNoDataNearby() const {
+  if (!data_.cluster_id.empty() || data_.reinit) return absl::OkStatus();
+  return CheckNoUnknownData(
+      options_.data_dir, {.setting = "redis.data_dir", .holds_data = HasSavedFiles, .is_own = IsOwnFolder});
+}
 
 // Runs at each probe until the member joins a cluster, because an operator may add or remove files.
 void DataDir::SeePriorData(bool running) {

@@ -19,6 +19,7 @@ constexpr Duration kBusyAfter = milliseconds(400);
 // Fails if there are data here. Otherwise no server runs afterwards.
 absl::Status RedisEngine::ClearForBootstrap(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
+  MAINSTAY_RETURN_IF_ERROR(dir_.CheckNoDataNearby());
   // A first resync that never completed left no cluster data here. After a reinit that was only requested,
   // the data to be discarded are still here.
   const bool copying = data_.reinit && data_.nonce.empty();

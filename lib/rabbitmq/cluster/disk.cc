@@ -11,6 +11,7 @@
 #include "lib/base/json.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
+#include "lib/base/unknown_data.h"
 #include "lib/rabbitmq/cluster/plan/enum_names.h"
 #include "lib/rabbitmq/control/parse.h"
 
@@ -30,6 +31,12 @@ bool ExistsOnBlankNode(const std::string& name) {
   return std::find(kNames.begin(), kNames.end(), name) != kNames.end();
 }
 
+// Every node that has booted has message stores; schema.DAT is Mnesia's.
+bool IsNodeDirectory(const std::string& dir, const std::vector<std::string>& /*names*/) {
+  std::error_code error;
+  return fs::exists(dir + "/msg_stores", error) || fs::exists(dir + "/schema.DAT", error);
+}
+
 absl::Status Failed(const char* what, const std::string& path, const std::error_code& error) {
   return ErrnoStatus(error.value(), what, path);
 }
@@ -42,6 +49,11 @@ absl::StatusOr<bool> HasBrokerData(const std::string& data_dir) {
     if (!ExistsOnBlankNode(it->path().filename().string())) return true;
   if (error && error != std::errc::no_such_file_or_directory) return Failed("listing", data_dir, error);
   return false;
+}
+
+absl::Status CheckNoDataNearby(const std::string& data_dir) {
+  if (IsNodeDirectory(data_dir, {})) return absl::OkStatus();
+  return CheckNoUnknownData(data_dir, {.setting = "rabbitmq.data_dir", .holds_data = IsNodeDirectory});
 }
 
 std::string EncodeMetadata(const DiskMetadata& metadata) {

@@ -19,6 +19,8 @@ namespace mainstay::rabbitmq::cluster {
 
 // Whether RabbitMQ would consider a node with this data directory to have data.
 absl::StatusOr<bool> HasBrokerData(const std::string& data_dir);
+// FailedPrecondition: no node has run in this data directory, and another one's data are nearby (unknown_data.h).
+absl::Status CheckNoDataNearby(const std::string& data_dir);
 
 struct DiskMetadata {
   std::string disk;
@@ -46,6 +48,7 @@ class Disk {
   absl::Status Write(const DiskMetadata& metadata);
 
   absl::StatusOr<bool> HasData() const { return HasBrokerData(data_); }
+  absl::Status CheckNearby() const { return CheckNoDataNearby(data_); }
   // Nodes that ran when this one stopped; empty: not known.
   absl::StatusOr<std::vector<std::string>> AtShutdown() const;
   // Whether the broker uses Khepri, according to the feature flags that it stores beside its data.

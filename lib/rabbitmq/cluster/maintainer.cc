@@ -154,6 +154,7 @@ MemberInput Maintainer::MakeMemberInput(const MemberFacts& facts) const {
   own.draining_for = BootClock().Now() - drain_began_;
   own.forced = forced_ || (marked_ && !(facts.khepri && facts.broker != Broker::kStopped));
   own.queues_alone = queues_alone_;
+  own.unknown_data = observer_.unknown_data();
   const std::lock_guard<std::mutex> lock(mutex_);
   own.ending = ending_;
   return own;

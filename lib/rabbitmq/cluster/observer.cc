@@ -16,7 +16,9 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
   f->disk = metadata.disk;
   f->begun = metadata.begun;
   f->marker = metadata.marker;
-  f->blank = !data && metadata.begun == DataOrigin::kNo;
+  unknown_data_ = metadata.begun == DataOrigin::kNo ? std::string(disk_.CheckNearby().message()) : "";
+  // While one member is not blank, nobody bootstraps.
+  f->blank = !data && metadata.begun == DataOrigin::kNo && unknown_data_.empty();
   f->khepri = disk_.OnKhepri();
   // Ignore a damaged file: it is RabbitMQ's, and we only use it for the status.
   if (auto nodes = disk_.AtShutdown(); nodes.ok()) f->at_shutdown = *std::move(nodes);

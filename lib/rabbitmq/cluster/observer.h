@@ -26,6 +26,8 @@ class Observer {
 
   // Why the last Observe reported the broker or its critical queues as unknown; "": it did not.
   const std::string& problem() const { return problem_; }
+  // Why the broker must not start, as of the last Observe (CheckNoDataNearby); "": it may.
+  const std::string& unknown_data() const { return unknown_data_; }
 
  private:
   absl::Status OfDisk(MemberFacts* f);
@@ -41,6 +43,7 @@ class Observer {
   bool answered_ = false;  // the broker has answered at least once
   bool was_ready_ = false;
   std::string problem_;
+  std::string unknown_data_;
 };
 
 }  // namespace mainstay::rabbitmq::cluster

@@ -23,6 +23,7 @@
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
+#include "lib/base/unknown_data.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/wal/controldata.h"
 
@@ -78,16 +79,17 @@ bool IsCluster(const std::string& dir) {
   return Exists(dir + "/PG_VERSION") && Exists(dir + "/global/pg_control");
 }
 
-// Finds a cluster in a subdirectory ("15/main"), because users often configure a parent folder; "" : none.
-std::string ClusterBelow(const std::string& dir, int levels) {
-  for (const std::string& name : FilesIn(dir)) {
-    const std::string below = absl::StrCat(dir, "/", name);
-    if (IsCluster(below)) return below;
-    if (levels <= 1) continue;
-    if (std::string found = ClusterBelow(below, levels - 1); !found.empty()) return found;
-  }
-  return "";
+bool HoldsCluster(const std::string& dir, const std::vector<std::string>& /*names*/) {
+  return IsCluster(dir);
 }
+
+// A cluster that another server runs on is not one that this member was meant to take over.
+bool HoldsIdleCluster(const std::string& dir, const std::vector<std::string>& /*names*/) {
+  return IsCluster(dir) && !absl::IsFailedPrecondition(DataDir(dir, "").CheckUnused());
+}
+
+constexpr DataLayout kAnyCluster = {"postgresql.data_dir", HoldsCluster};
+constexpr DataLayout kIdleCluster = {"postgresql.data_dir", HoldsIdleCluster};
 
 }  // namespace
 
@@ -143,11 +145,15 @@ bool DataDir::HasFiles() const {
 }
 bool DataDir::Empty() const {
   if (Bootstrapping() || Has(Marker::kReinit)) return true;
-  return !Complete() && !DisabledByUpgrade() && (!Nonce().empty() || Has(Marker::kRewinding) || !HasFiles());
+  if (Complete() || DisabledByUpgrade()) return false;
+  if (!Nonce().empty() || Has(Marker::kRewinding)) return true;
+  // Twice, because somebody may move the data in during the search.
+  return !HasFiles() && CheckNoUnknownData(path_, kIdleCluster).ok() && !HasFiles();
 }
 
 absl::Status DataDir::CheckData() const {
   if (Empty()) return absl::OkStatus();
+  if (!HasFiles()) return CheckNoUnknownData(path_, kIdleCluster);
   const auto refuse = [this](const auto&... what) {
     return absl::FailedPreconditionError(absl::StrCat("the data directory ", path_, " ", what...));
   };
@@ -162,12 +168,11 @@ absl::Status DataDir::CheckData() const {
     const absl::StatusOr<int> major = Major();  // an unreadable one stops the start, but not a running server
     return major.ok() ? CheckKnownMajor(*major, absl::StrCat("the data in ", path_)) : absl::OkStatus();
   }
-  if (const std::string below = ClusterBelow(path_, 2); !below.empty())
-    return refuse("has no data itself, but ", below, " has: name that one in postgresql.data_dir, or move ",
-                  "its content up");
   if (Exists(path_ + "/global/pg_control.old"))
     return refuse("has no global/pg_control, because `pg_upgrade --link` renamed it to pg_control.old: ",
                   "rename it back, unless the new cluster was ever started");
+  // Users often configure a parent folder.
+  if (!Exists(path_ + "/global")) MAINSTAY_RETURN_IF_ERROR(CheckNoDataBelow(path_, kAnyCluster));
   return refuse("has files, but no complete data (no ",
                 Exists(path_ + "/PG_VERSION") ? "global/pg_control" : "PG_VERSION",
                 "): bring back what is missing. If nobody needs them, move them away, or have this member ",

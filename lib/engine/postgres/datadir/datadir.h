@@ -54,7 +54,7 @@ class DataDir {
   std::string In(absl::string_view file) const;
 
   // Holds no cluster: nothing there, half bootstrapped, to be cloned again, or a copy of ours that lost
-  // files.
+  // files. Another server's data nearby (unknown_data.h) make it count as not empty, so that nobody bootstraps.
   bool Empty() const;
   bool HasFiles() const;  // any files; also true if the directory is unreadable
   // FailedPrecondition: the directory holds files that are unreadable or not a complete cluster. They are

@@ -98,7 +98,8 @@ MemberAction StartWithData(const MemberInput& o) {
 MemberAction WhileStopped(const MemberInput& o) {
   const MemberFacts& f = o.facts;
   if (o.ending) return NoAction("stay.ending", "the agent is shutting down: the broker stays down");
-  // Checked first, so that an interrupted wipe is finished even if the rest looks blank.
+  if (!o.unknown_data.empty()) return NoAction(kWaitsBesideUnknownData, o.unknown_data);
+  // Checked early, so that an interrupted wipe is finished even if the rest looks blank.
   if (Reinitializes(o))
     return Make(Kind::kWipe, "wipe.anew",
                 "reinit: it has left the cluster, deletes its data and joins again");

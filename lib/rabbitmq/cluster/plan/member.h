@@ -18,6 +18,8 @@ namespace mainstay::rabbitmq::cluster {
 // How long a drain may move queue leaders away; then the broker stops anyway.
 inline constexpr Duration kDrainTime = std::chrono::seconds(60);
 
+inline constexpr char kWaitsBesideUnknownData[] = "wait.unknown-data";  // a row
+
 struct MemberInput {
   MemberFacts facts;  // heard
   // Not known: the cluster plan could not be read. Known but empty: there is none.
@@ -28,6 +30,7 @@ struct MemberInput {
   Duration draining_for = kDrainTime;  // time since this agent began the drain
   bool forced = false;                 // the forced boot was applied to this run or the next
   bool queues_alone = false;           // its quorum queues were shrunk to the local replica
+  std::string unknown_data;            // names another node's data beside its own empty directory; "": none
 };
 
 struct MemberAction {
