@@ -22,6 +22,12 @@ def insert(member, ident, timeout):
         return False
 
 
+def stop_agent_and_shim(member):
+    """The server runs on, and nothing can fence it."""
+    member.freeze_agent()
+    member.pause_shim()
+
+
 class Strict(ClusterCase):
     OPTIONS = {"n": 3, "profile": "fast", "durability": "strict"}
 
@@ -128,12 +134,69 @@ class Guarded(ClusterCase):
         self.assertTrue(any("WARNING" in n for n in notices), notices)
         self.c.wait_ready(BOUND, self.c.members)
 
+    def test_a_row_whose_wait_was_cancelled_is_visible_and_can_be_lost(self):
+        """The limit that docs/RELIABILITY.md names: at a primary that is cut off, a retry finds the row and succeeds without a warning."""
+        old = self.c.wait_ready(BOUND)
+        self.c.wait("both standbys vote", lambda: len(self.c.record()["voters"]) == 2, BOUND)
+        old.sql("CREATE TABLE orders (id int PRIMARY KEY)")
+        self.c.standbys_have(old, BOUND)
+        first, again = psycopg2.connect(old.dsn()), psycopg2.connect(old.dsn())
+        first.autocommit = again.autocommit = True
+        stop_agent_and_shim(old)
+        for sender in list(old.processes("walsender")):
+            os.kill(sender, signal.SIGSTOP)
+        order = "INSERT INTO orders VALUES (7) ON CONFLICT DO NOTHING"
+        waiting = threading.Thread(target=first.cursor().execute, args=(order,), daemon=True)
+        waiting.start()
+        self.c.wait("the commit waits", lambda: old.superuser("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1", BOUND)
+        self.assertEqual(old.sql("SELECT count(*) FROM orders"), [(0,)], "a row that still waits for a standby is visible")
+        first.cancel()
+        waiting.join(BOUND)
+        again.cursor().execute(order)
+        self.assertEqual((len(first.notices), again.notices, old.sql("SELECT count(*) FROM orders")), (1, [], [(1,)]))
+        with self.assertRaises(Late, msg="a retry that writes the row did not wait for a standby"):
+            old.sql("INSERT INTO orders VALUES (7) ON CONFLICT (id) DO UPDATE SET id = 7", timeout=1)
+        old.kill_all()
+        new = self.c.wait_primary(BOUND, other_than=old)
+        self.assertEqual(new.sql("SELECT count(*) FROM orders"), [(0,)])
+        old.start()
+        self.c.wait_ready(BOUND, self.c.members)
+
+    def test_a_server_without_agent_and_shim_acknowledges_nothing_once_it_is_replaced(self):
+        old = self.c.wait_ready(BOUND)
+        self.c.wait("both standbys vote", lambda: len(self.c.record()["voters"]) == 2, BOUND)
+        stop_agent_and_shim(old)
+        new = self.c.wait("another primary", lambda: next((m for m in self.c.members if m is not old and m.accepts_writes()), None), BOUND)
+        self.assertTrue(insert(new, 50_000_000, BOUND))
+        self.assertTrue(old.accepts_writes(), "it was fenced: this proves nothing")
+        self.assertFalse(insert(old, 50_000_001, 3))
+        old.resume_all()
+        self.c.wait_ready(BOUND, self.c.members)
+
     def test_mode_is_changed_while_it_runs(self):
         load, primary = self.start_load(), self.c.primary()
         for mode in ("strict", "async", "guarded"):
             primary.ctl("durability", mode)
             self.c.wait(f"{mode} is in force", lambda mode=mode: (primary.status() or {})["durability"]["in_force"] == mode, BOUND)
         self.finish(load)
+
+
+class Async(ClusterCase):
+    OPTIONS = {"n": 3, "profile": "fast", "durability": "async"}
+
+    def test_a_server_without_agent_and_shim_acknowledges_until_its_shim_is_back(self):
+        """The limit that docs/RELIABILITY.md names. The writes are lost, and reported."""
+        old = self.c.wait_ready(BOUND)
+        self.c.standbys_have(old, BOUND)
+        self.c.wait_probes(self.c.members)
+        stop_agent_and_shim(old)
+        new = self.c.wait("another primary", lambda: next((m for m in self.c.members if m is not old and m.accepts_writes()), None), BOUND)
+        self.assertTrue(insert(new, 1, BOUND) and insert(old, 2, BOUND))
+        old.resume_all()
+        self.c.wait("the old primary is fenced", lambda: not old.accepts_writes(), BOUND)
+        self.c.standbys_have(self.c.wait_ready(BOUND, self.c.members), BOUND)
+        self.assertEqual([m.sql("SELECT id FROM mainstay_rows") for m in self.c.members], [[(1,)]] * 3)
+        self.c.wait("the loss is reported", lambda: "\nLost" in old.ctl("status", check=False).stdout, BOUND)
 
 
 if __name__ == "__main__":
