@@ -62,7 +62,7 @@ class PatroniMember:
             "etcd3": {"host": f"127.0.0.1:{c.etcd_port}"},
             "bootstrap": {
                 "dcs": {**c.timing, "maximum_lag_on_failover": 1048576, "synchronous_mode": True,
-                        "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": {"shared_buffers": "32MB", "max_wal_size": "256MB"}}},
+                        "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": c.parameters}},
                 "initdb": [{"encoding": "UTF8"}, {"locale": "C.UTF-8"}, "data-checksums"]},
             "postgresql": {
                 "listen": f"127.0.0.1:{self.pg_port}", "connect_address": f"127.0.0.1:{self.pg_port}", "data_dir": self.data_dir, "bin_dir": PG_BIN,
@@ -130,6 +130,7 @@ class PatroniSet:
         self.state_home = self.scratch.path
         self.ports, self.ids = PortBook(), iter(range(1, 1 << 40))
         self.attempted: "set[int]" = set()
+        self.parameters = {"shared_buffers": "32MB", "max_wal_size": "256MB"}
         self.more_hba: "list[str]" = []  # Patroni writes pg_hba.conf anew at each start
         self.etcd_port = self.ports.take()
         self.members = [PatroniMember(self, n) for n in "abc"]
