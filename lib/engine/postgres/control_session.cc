@@ -16,12 +16,13 @@ constexpr char kHome[] =
     " (SELECT datconnlimit FROM pg_catalog.pg_database WHERE datname OPERATOR(pg_catalog.=) 'postgres')";
 constexpr int kHalfDropped = -2;  // datconnlimit after an interrupted DROP DATABASE
 
-// Idle clients go too, or a pool would retry on them at once; Mainstay's own idle sessions stay. A walsender in a
-// transaction copies tables for a subscriber.
+// Idle clients go too, or a pool would retry on them at once. Mainstay's own sessions stay unless they take long:
+// in one of them the next standby waits for this server's promotion. A walsender in a transaction copies tables for
+// a subscriber.
 constexpr char kEndClients[] =
-    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND CASE "
-    "backend_type"
-    " WHEN 'client backend' THEN (state = 'idle' AND usename IN ($1, current_user)) IS NOT TRUE"
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
+    " AND CASE backend_type WHEN 'client backend' THEN (state = 'idle' AND usename IN ($1, $2, current_user)"
+    " OR usename IN ($1, $2) AND xact_start > now() - interval '1 s') IS NOT TRUE"
     " WHEN 'walsender' THEN datid IS NOT NULL AND xact_start IS NOT NULL END";
 
 // A standby that is past max_standby_streaming_delay cancels any statement that is in replay's way, however short.
@@ -102,7 +103,7 @@ absl::StatusOr<bool> ControlSession::InRecovery(MonoTime deadline) {
 }
 
 absl::Status ControlSession::EndClients(MonoTime deadline) {
-  return Sql(kEndClients, {options_.agent_role}, deadline).status();
+  return Sql(kEndClients, {options_.agent_role, options_.replication_role}, deadline).status();
 }
 
 // Users may drop the database postgres or disallow connections: the manual says that the server does not need

@@ -277,6 +277,7 @@ absl::Status Follower::Follow(Target target, MonoTime deadline) {
   last_target_ = target;
   MAINSTAY_ASSIGN_OR_RETURN(shim::State state, shim_.GetState(deadline));
   if (!state.running()) MAINSTAY_RETURN_IF_ERROR(dir_.CheckUnused());
+  if (state.running()) unblocker_.Continue(deadline);
   MAINSTAY_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> session, leader_.Connect(leader, deadline));
   MAINSTAY_ASSIGN_OR_RETURN(PrimaryInfo facts, leader_.AwaitOpen(session.get(), target, deadline));
   MAINSTAY_RETURN_IF_ERROR(Foreign(facts.system_id));

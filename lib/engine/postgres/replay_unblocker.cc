@@ -87,16 +87,27 @@ absl::Status ReplayUnblocker::AwaitStream(uint32_t timeline, MonoTime deadline) 
   }
 }
 
-// Takes most of the probe's time, because replay stands still again between two probes.
-absl::Status ReplayUnblocker::PollWhileReplaying(MonoTime deadline) {
+// Takes most of the time that it gets, because replay stands still again until the next call.
+void ReplayUnblocker::PollWhileReplaying(MonoTime deadline) {
   const MonoTime began = BootClock().Now();
   const MonoTime until = began + (deadline - began) * 3 / 4;
-  while (BootClock().Now() < until) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Replay replay, Unblock(0, deadline));
-    if (replay != Replay::kRunning || blocked_ == Duration::zero()) break;
-    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(kUnblockInterval, deadline));
+  absl::Status status;
+  while (status.ok() && BootClock().Now() < until) {
+    const absl::StatusOr<Replay> replay = Unblock(0, deadline);
+    if (replay.ok() && (*replay != Replay::kRunning || blocked_ == Duration::zero())) return;
+    status = replay.ok() ? canceller_.Sleep(kUnblockInterval, deadline) : replay.status();
   }
-  return absl::OkStatus();
+  if (status.ok() || absl::IsCancelled(status)) return;
+  blocked_ = Duration::zero();  // or Continue would wait again for a server that hangs
+  static LogLimiter limiter(std::chrono::seconds(30));
+  if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held))
+    Log(LogLevel::kWarn, "postgres", "could not check whether queries keep this standby from streaming",
+        {{"error", status}});
+}
+
+void ReplayUnblocker::Continue(MonoTime deadline) {
+  if (blocked_ > Duration::zero())
+    PollWhileReplaying(std::min(deadline, BootClock().Now() + kLongestStreamWait));
 }
 
 void ReplayUnblocker::Step(const election::DbReport& report, MonoTime deadline) {
@@ -107,13 +118,7 @@ void ReplayUnblocker::Step(const election::DbReport& report, MonoTime deadline) 
     conflict_at_ = 0;
     return;
   }
-  if (report.to_replay == 0) return;
-  const absl::Status polled = PollWhileReplaying(deadline);
-  static LogLimiter limiter(std::chrono::seconds(30));
-  if (uint64_t held = 0;
-      !polled.ok() && !absl::IsCancelled(polled) && limiter.Allow(BootClock().Now(), &held))
-    Log(LogLevel::kWarn, "postgres", "could not check whether queries keep this standby from streaming",
-        {{"error", polled}});
+  if (report.to_replay > 0) PollWhileReplaying(deadline);
 }
 
 }  // namespace mainstay::engine::postgres

@@ -34,6 +34,10 @@ class ReplayUnblocker {
   // Ends the present conflict, if any. For each round of a loop that waits for replay.
   absl::Status Poll(MonoTime deadline) { return Unblock(0, deadline).status(); }
 
+  // Before a standby waits for its new primary: goes on with a replay that has met conflicts, so that both replay
+  // at the same time.
+  void Continue(MonoTime deadline);
+
   // After a standby was attached: polls until it streams `timeline`, or its stream is missing for another reason
   // than replay. The probes take over after some seconds.
   absl::Status AwaitStream(uint32_t timeline, MonoTime deadline);
@@ -46,7 +50,7 @@ class ReplayUnblocker {
 
   absl::StatusOr<Replay> Unblock(uint32_t timeline, MonoTime deadline);
   absl::Status EndConflict(uint64_t replayed, MonoTime deadline);
-  absl::Status PollWhileReplaying(MonoTime deadline);
+  void PollWhileReplaying(MonoTime deadline);
 
   const Canceller& canceller_;
   ControlSession& control_;
