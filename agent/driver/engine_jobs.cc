@@ -78,6 +78,32 @@ Duration EngineDeadlines::Of(EngineOp op) const {
   return remember;
 }
 
+// Whether neither safety nor a failover needs the operation at once.
+bool EngineRunner::IsRoutine(const election::EngineRequest& op, const election::EngineRequest& last_follow) {
+  switch (op.op) {
+    case EngineOp::kFollow:
+      // A member that cannot start repeats this until somebody repairs it. A new primary waits for the first.
+      return op.epoch == last_follow.epoch && op.leader.name == last_follow.leader.name;
+    case EngineOp::kRemember:
+    case EngineOp::kSetSync:
+    case EngineOp::kCheckpoint:
+    case EngineOp::kLeadStandbys:
+    case EngineOp::kFollowSource:
+    case EngineOp::kAskSource:
+      return true;
+    case EngineOp::kBootstrap:
+    case EngineOp::kFreeze:
+    case EngineOp::kPromote:
+    case EngineOp::kReopen:
+    case EngineOp::kStop:
+    case EngineOp::kKill:
+    case EngineOp::kUpgrade:
+    case EngineOp::kSwapUpgraded:
+      return false;
+  }
+  return false;
+}
+
 // Whether the job may stop the database on purpose.
 bool EngineRunner::ExpectsExit(const Job& job) {
   if (job.kind == Kind::kTask) return job.task == EngineTask::kRestart || job.task == EngineTask::kReinit;

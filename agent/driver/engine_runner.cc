@@ -57,6 +57,8 @@ void EngineRunner::SetProbe(Duration interval, Duration timeout, Duration hung_a
 // ---- queueing ----
 
 void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
+  const bool routine = IsRoutine(op, last_follow_);
+  if (op.op == EngineOp::kFollow) last_follow_ = op;
   Job job;
   job.kind = Kind::kOp;
   job.op = std::move(op);
@@ -77,12 +79,8 @@ void EngineRunner::Do(election::EngineRequest op, std::string cluster_id) {
       AnswerOp(refused, false, "the engine's thread hangs in an earlier operation");
       return;
     }
-    const EngineOp wanted = next_op_->op.op;
-    const bool patient = wanted == EngineOp::kRemember || wanted == EngineOp::kSetSync ||
-                         wanted == EngineOp::kCheckpoint || wanted == EngineOp::kLeadStandbys ||
-                         wanted == EngineOp::kFollowSource;
-    // Housekeeping never cancels an admin task such as a restart. It waits for the task, within a time limit.
-    if (current_->kind == Kind::kTask && patient) return;
+    // The task's own deadline bounds this wait.
+    if (current_->kind == Kind::kTask && routine) return;
     if (current_->kind == Kind::kProbe) {
       // A probe usually takes a few ms, so wait briefly; cancel it if the database hangs.
       const uint64_t serial = current_->serial;

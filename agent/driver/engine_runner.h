@@ -1,7 +1,8 @@
 // Runs database operations and health probes, one at a time, on the engine's worker thread,
 // with timeouts and cancellation.
 //
-// - An operation of the core cancels the running job, whose result is discarded.
+// - An operation of the core cancels the running job, whose result is discarded. Only a routine one, such as a
+//   retry, waits for an administrator's task.
 // - Kill does not queue: if the worker is busy or hung, the request goes directly to the shim.
 // - A probe runs every `probe_interval`, after each operation, and on ProbeNow.
 // - Each kind of operation has a deadline, extended while it makes progress (Engine::Progress). A job that
@@ -69,7 +70,7 @@ class EngineRunner {
   void Start();  // begins to probe
   void Stop();   // no more probes; what runs is cancelled
   void Do(election::EngineRequest op, std::string cluster_id);
-  // Queues the task (at most kMaxTasks) behind the core's operations, which may also cancel it.
+  // Queues the task (at most kMaxTasks) behind the core's operations. One that is not routine cancels it.
   void DoTask(EngineTask task, MonoTime deadline, std::function<void(absl::Status)> done) {
     AddTask(task, "", deadline, std::move(done));
   }
@@ -129,6 +130,7 @@ class EngineRunner {
   void BoundWait(const election::EngineRequest& op);
   void TickProbe();
   void EvaluateProbe(election::DbReport report, MonoTime ended);
+  static bool IsRoutine(const election::EngineRequest& op, const election::EngineRequest& last_follow);
   static bool ExpectsExit(const Job& job);
   static bool MayStart(const Job& job);
   void AnswerOp(const election::EngineRequest& op, bool ok, std::string detail);
@@ -143,6 +145,7 @@ class EngineRunner {
   std::optional<Job> current_;
   std::optional<Job> next_op_;
   std::deque<Job> tasks_;
+  election::EngineRequest last_follow_;
   uint64_t serial_ = 0;
   bool stopped_ = true;
   bool stuck_ = false;

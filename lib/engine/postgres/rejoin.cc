@@ -142,7 +142,7 @@ absl::Status Follower::Reinit(MonoTime deadline) {
     return absl::FailedPreconditionError(
         "these data were last the primary's: let the member follow another one first, then reinit it");
   }
-  // Unusable files need no such check, and the election's constant attempts to follow would interrupt it.
+  // Unusable files need no such check.
   const bool useless = !dir_.CheckData().ok() && !last_target_.member.name.empty();
   if (const absl::Status possible = useless ? absl::OkStatus() : CanClone(deadline); !possible.ok()) {
     return absl::Status(possible.code(),

@@ -1,8 +1,9 @@
-// Deadlines of the engine's operations: one that proves that
+// Deadlines and priorities of the engine's operations: one that proves that
 // it gets on has more time, one that stands still has not.
 #include "agent/driver/engine_runner.h"
 
 #include <optional>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "lib/engine/fake/fake_engine.h"
@@ -77,6 +78,53 @@ TEST(EngineRunner, KillsPastTheEngineOnlyIfItsProbeDoesNotEnd) {
     loop.RunFor(std::chrono::milliseconds(100));
     EXPECT_EQ(fence.kills, hangs ? 1 : 0);
   }
+}
+
+election::EngineRequest Request(uint64_t id, election::EngineOp kind, election::Epoch epoch = 3,
+                                const char* leader = "b") {
+  election::EngineRequest op;
+  op.id = id;
+  op.op = kind;
+  op.epoch = epoch;
+  op.leader.name = leader;
+  return op;
+}
+
+// The outcome of a reinit that begins after a failed attempt to follow, and during which the core asks for `op`.
+absl::Status ReinitBeside(const election::EngineRequest& op) {
+  SimLoop loop;
+  SimWorker worker(&loop, std::chrono::milliseconds(400));
+  Replaying engine;
+  NoFence fence;
+  std::vector<uint64_t> answered;
+  EngineRunner runner(&loop, &worker, &engine, &fence, {},
+                      {.report = [](election::DbReport) {},
+                       .done = [&](election::EngineDone d, Duration) { answered.push_back(d.id); },
+                       .probed = nullptr});
+  runner.Do(Request(1, election::EngineOp::kFollow), "");
+  loop.RunFor(seconds(1));
+  absl::Status outcome = absl::UnknownError("no answer");
+  runner.DoTask(EngineTask::kReinit, loop.Now() + seconds(30),
+                [&](absl::Status s) { outcome = std::move(s); });
+  loop.RunFor(std::chrono::milliseconds(100));
+  runner.Do(op, "");
+  loop.RunFor(seconds(5));
+  EXPECT_EQ(answered, (std::vector<uint64_t>{1, op.id}));
+  return outcome;
+}
+
+TEST(EngineRunner, ARoutineOperationWaitsForAnAdministratorsTask) {
+  using enum election::EngineOp;
+  for (const auto kind : {kFollow, kRemember, kFollowSource, kAskSource})
+    EXPECT_EQ(ReinitBeside(Request(2, kind)), absl::OkStatus()) << ToString(kind);
+}
+
+TEST(EngineRunner, WhatSafetyOrAFailoverNeedsCancelsAnAdministratorsTask) {
+  using enum election::EngineOp;
+  for (const auto kind : {kFreeze, kPromote, kReopen, kStop, kKill})
+    EXPECT_TRUE(absl::IsAborted(ReinitBeside(Request(2, kind)))) << ToString(kind);
+  EXPECT_TRUE(absl::IsAborted(ReinitBeside(Request(2, kFollow, 4)))) << "a new epoch";
+  EXPECT_TRUE(absl::IsAborted(ReinitBeside(Request(2, kFollow, 3, "c")))) << "another primary";
 }
 
 }  // namespace
