@@ -37,7 +37,7 @@ constexpr Duration kFailureReportInterval = std::chrono::minutes(10);
 
 }  // namespace
 
-Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentState memory)
+Driver::Driver(DriverOptions options, const DriverParts& parts, election::PersistentState memory)
     : options_(std::move(options)),
       parts_(parts),
       journal_(parts.audit, parts.instruments, parts.store->Describe()),
@@ -47,7 +47,10 @@ Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentSta
                if (done.outcome == election::StoreOutcome::kUnknown) extras_.store_problem = done.problem;
                Handle(std::move(done));
              }),
-      engine_(parts.loop, parts.engine_worker, parts.engine, parts.fence, options_.engine,
+      storage_(parts.loop, parts.storage_worker, parts.test_write, options_.engine.health,
+               [this] { peers_.Notify({}); }),
+      engine_({parts.loop, parts.engine_worker, parts.pulse_worker, parts.engine, parts.fence, &storage_},
+              options_.engine,
               {.report =
                    [this](election::DbReport report) {
                      const bool writes = report.writable && report.verdict == election::Verdict::kOk;
@@ -71,7 +74,7 @@ Driver::Driver(DriverOptions options, DriverParts parts, election::PersistentSta
               .report_timeout = std::max<Duration>(options_.heartbeat, milliseconds(500)),
               .ask_timeout = options_.settings->freeze_wait,
               .configured = options_.configured},
-             {.describe = [this] { return election::Describe(state_, parts_.loop->Now()); },
+             {.describe = [this] { return OwnReport(); },
               .event = [this](Event event) { Handle(std::move(event)); }},
              parts.instruments),
       admin_(
@@ -103,6 +106,7 @@ Driver::~Driver() = default;
 void Driver::Start() {
   running_ = true;
   peers_.Learn(state_);
+  storage_.Start();
   engine_.Start();
   Handle(election::Tick{});
   peers_.Start();
@@ -112,6 +116,7 @@ void Driver::Stop() {
   running_ = false;
   parts_.loop->Cancel(wake_timer_);
   engine_.Stop();
+  storage_.Stop();
   peers_.Stop();
   rehearsals_.Stop();
   admin_.Close();
@@ -175,7 +180,7 @@ void Driver::Drain() {
   draining_ = false;
   ShutDownWhenHandedOver();
   const MonoTime now = parts_.loop->Now();
-  extras_.engine_stuck = engine_.stuck();
+  extras_.engine_stuck = engine_.hangs();
   std::string key = ViewKey(state_, extras_, journal_.decided());
   // Ages and positions move all the time: once a second is enough for them.
   if (key == view_key_ && now - viewed_at_ < std::chrono::seconds(1)) return;
@@ -205,6 +210,7 @@ void Driver::Take(const Event& event) {
   }
   if (std::holds_alternative<election::DbReport>(event) && election::ExpectsClaim(state_, now))
     engine_.ProbeIn(milliseconds(40));
+  if (const auto* report = std::get_if<election::PeerReport>(&event)) storage_.OnPeer(*report);
   Execute(std::move(result.actions));
   // The first heartbeat said nothing of the database, and the next may be two intervals away.
   if (!probed && state_.db_known) peers_.Notify({});
@@ -246,6 +252,12 @@ std::vector<election::Name> Driver::Others() const {
     names.insert(names.begin(), former);
   }
   return names;
+}
+
+election::PeerReport Driver::OwnReport() const {
+  election::PeerReport report = election::Describe(state_, parts_.loop->Now());
+  report.storage = storage_.Report();
+  return report;
 }
 
 election::Epoch Driver::EpochNow() const {
@@ -334,6 +346,7 @@ void Driver::PublishView() {
   }
   extras_.label_problem = parts_.publisher->Problem();
   extras_.peer_warnings = peers_.Warnings();
+  extras_.slow_storage = storage_.Warning();
   timelines_.Observe(state_, details.former_timelines, viewed_at_);
   extras_.former_timelines = timelines_.former();
   losses_.Rejoined(state_, details);

@@ -31,6 +31,7 @@
 #include "agent/driver/pending_replies.h"
 #include "agent/driver/pod_termination.h"
 #include "agent/driver/rehearsals.h"
+#include "agent/driver/storage_watch.h"
 #include "agent/driver/store_runner.h"
 #include "agent/driver/timelines.h"
 #include "agent/driver/view.h"
@@ -59,6 +60,9 @@ struct DriverParts {
   Worker* store_worker = nullptr;
   lease::Store* store = nullptr;
   Worker* engine_worker = nullptr;
+  Worker* pulse_worker = nullptr;
+  Worker* storage_worker = nullptr;  // null: the storage is not measured
+  TestWrite test_write;
   engine::Engine* engine = nullptr;
   FenceControl* fence = nullptr;
   PeerLink* peers = nullptr;
@@ -70,7 +74,7 @@ struct DriverParts {
 
 class Driver : public FenceSink {
  public:
-  Driver(DriverOptions options, DriverParts parts, election::PersistentState memory);
+  Driver(DriverOptions options, const DriverParts& parts, election::PersistentState memory);
   ~Driver() override;
   Driver(const Driver&) = delete;
   Driver& operator=(const Driver&) = delete;
@@ -157,6 +161,7 @@ class Driver : public FenceSink {
   void EndPod();
   std::vector<election::Name> UnhealthyMembers() const;  // other members that are down or unhealthy
   void ShutDownWhenHandedOver();
+  election::PeerReport OwnReport() const;
   election::Epoch EpochNow() const;
   std::vector<election::Name> Others() const;  // the former primary, then the other members
 
@@ -164,6 +169,7 @@ class Driver : public FenceSink {
   const DriverParts parts_;
   Journal journal_;
   StoreRunner store_;
+  StorageWatch storage_;
   EngineRunner engine_;
   PeerHub peers_;
   AdminRequests admin_;

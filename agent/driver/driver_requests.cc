@@ -190,7 +190,7 @@ void Driver::OnReport(const election::PeerReport& report,
                       const std::function<void(election::PeerReport)>& done) {
   peers_.Heard(report);
   Handle(report);
-  done(election::Describe(state_, parts_.loop->Now()));
+  done(OwnReport());
 }
 
 void Driver::OnFreeze(const election::FreezeAsked& asked,

@@ -104,6 +104,12 @@ bool EngineRunner::IsRoutine(const election::EngineRequest& op, const election::
   return false;
 }
 
+// Whether the job writes files beside a database that goes on serving.
+bool EngineRunner::WritesFiles(const Job& job) {
+  if (job.kind == Kind::kTask) return job.task == EngineTask::kReload;
+  return job.kind == Kind::kOp && (job.op.op == EngineOp::kSetSync || job.op.op == EngineOp::kRemember);
+}
+
 // Whether the job may stop the database on purpose.
 bool EngineRunner::ExpectsExit(const Job& job) {
   if (job.kind == Kind::kTask) return job.task == EngineTask::kRestart || job.task == EngineTask::kReinit;

@@ -18,12 +18,13 @@ constexpr Duration kShimPatience = std::chrono::seconds(1);
 constexpr Duration kProbeEndsWithin = milliseconds(60);  // it is cancelled after 30 ms
 }  // namespace
 
-EngineRunner::EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, FenceControl* fence,
-                           Options options, Sink sink)
-    : loop_(loop),
-      worker_(worker),
-      engine_(engine),
-      fence_(fence),
+EngineRunner::EngineRunner(const Parts& parts, Options options, Sink sink)
+    : loop_(parts.loop),
+      worker_(parts.worker),
+      pulse_worker_(parts.pulse_worker),
+      engine_(parts.engine),
+      fence_(parts.fence),
+      storage_(parts.storage),
       options_(options),
       sink_(std::move(sink)),
       tracker_(options.health) {}
@@ -41,6 +42,7 @@ void EngineRunner::Stop() {
   stopped_ = true;
   probe_due_ = false;
   loop_->Cancel(next_probe_);
+  loop_->Cancel(pulse_late_);
   next_op_.reset();
   tasks_.clear();
   Supersede();
@@ -52,6 +54,7 @@ void EngineRunner::SetProbe(Duration interval, Duration timeout, Duration hung_a
   options_.health.interval = interval;
   options_.health.hung_after = hung_after;
   tracker_.set_thresholds(options_.health);
+  storage_->SetThresholds(options_.health);
 }
 
 // ---- queueing ----
@@ -212,7 +215,8 @@ void EngineRunner::Launch(Job job) {
   job.began = loop_->Now();
   job.progress = engine_->Progress();
   WatchOverdue(job, job.deadline - job.began);
-  if (job.kind == Kind::kProbe) ProbeIn(options_.probe_interval);
+  // A probe that is due has no timer any more, and the pulses need one.
+  if (job.kind == Kind::kProbe || (probe_due_ && WritesFiles(job))) ProbeIn(options_.probe_interval);
   current_ = job;
   current_->op.peers.clear();
   auto shared = std::make_shared<Job>(std::move(job));
@@ -266,40 +270,11 @@ void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
   Dispatch();
 }
 
-void EngineRunner::FinishedProbe(const Job& job, DbReport report) {
-  const MonoTime now = loop_->Now();
-  report.at = job.began;
-  // A probe without an answer says nothing about the replicas. Reporting none would remove them from the sync
-  // set, and then none could take over from a hung primary.
-  const bool mute =
-      report.verdict == election::Verdict::kUnknown || report.verdict == election::Verdict::kHung;
-  if (mute && report.writable && last_.writable && report.standbys.empty()) report.standbys = last_.standbys;
-  if (sink_.probed) sink_.probed(now - job.began);
-  // The shim reports exits, not starts.
-  if (report.state == DbState::kRunning || report.state == DbState::kStarting) gone_ = false;
-  EvaluateProbe(std::move(report), now);
-}
-
-void EngineRunner::EvaluateProbe(DbReport report, MonoTime ended) {
-  report.verdict = tracker_.Add({report.at, ended, report.state, report.verdict});
-  // Engines report traffic only while the stream exists, so keep the last time after it breaks: suspicion
-  // requires both the lock and the stream to be silent for election.suspicion.
-  report.stream_at = std::max(report.stream_at, last_.stream_at);
-  report.restarted_at = restarted_at_;
-  last_ = report;
-  sink_.report(std::move(report));
-}
-
 void EngineRunner::FinishedOp(const Job& job, EngineDone done) {
   const MonoTime now = loop_->Now();
   switch (job.op.op) {
     case EngineOp::kSetSync:
     case EngineOp::kCheckpoint:
-      // A timed-out operation counts as a failed probe.
-      if (!done.ok && now >= job.deadline) {
-        tracker_.Add({job.began, now, last_.state, election::Verdict::kUnknown});
-      }
-      break;
     case EngineOp::kRemember:
     case EngineOp::kAskSource:
       break;
@@ -328,6 +303,11 @@ void EngineRunner::Overdue(uint64_t serial, Duration bound) {
     WatchOverdue(*current_, bound);
     return;
   }
+  // Giving up would only repeat the same writes on the same slow disk.
+  if (current_->kind == Kind::kOp && !current_->superseded && MayWaitForDisk()) {
+    overdue_ = loop_->At(loop_->Now() + milliseconds(50), [this, serial, bound] { Overdue(serial, bound); });
+    return;
+  }
   current_->answered = true;
   stuck_ = true;
   const char* what = current_->kind == Kind::kProbe ? "probe"
@@ -348,26 +328,6 @@ void EngineRunner::Overdue(uint64_t serial, Duration bound) {
     AnswerOp(refused, false, "the engine's thread hangs in an earlier operation");
   }
   TickProbe();
-}
-
-void EngineRunner::ProbeIn(Duration wait) {
-  loop_->Cancel(next_probe_);
-  next_probe_ = loop_->At(loop_->Now() + wait, [this] { TickProbe(); });
-}
-
-void EngineRunner::TickProbe() {
-  if (stopped_) return;
-  if (!stuck_) {
-    ProbeNow();
-    return;
-  }
-  ProbeIn(options_.probe_interval);
-  DbReport report = last_;
-  const MonoTime now = loop_->Now();
-  report.at = now;
-  report.verdict = election::Verdict::kUnknown;
-  if (gone_ && !(current_.has_value() && MayStart(*current_))) report.state = DbState::kStopped;
-  EvaluateProbe(std::move(report), now);
 }
 
 // ---- shim events ----

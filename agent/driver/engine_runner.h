@@ -6,11 +6,13 @@
 // - Kill does not queue: if the worker is busy or hung, the request goes directly to the shim.
 // - A probe runs every `probe_interval`, after each operation, and on ProbeNow.
 // - Each kind of operation has a deadline, extended while it makes progress (Engine::Progress). A job that
-//   overruns it is reported as failed and the worker counts as stuck. Probes then fail without running, so a
-//   hung database is still detected.
+//   overruns it is reported as failed and the worker counts as stuck.
+// - The agent's own slowness says nothing about the database. While the worker writes files or is stuck,
+//   pulses on another thread stand in for the probes (Engine::Pulse). Until they find the database hung, an
+//   operation that writes files may overrun its deadline, by up to a minute.
 // - An unexpected exit of the database is reported at once (kDead), even during an operation.
 //
-// Thread rules: loop only; the engine is called on the worker only (Cancel from the loop).
+// Thread rules: loop only; the engine is called on the worker only (Cancel from the loop, Pulse on its own).
 #ifndef MAINSTAY_AGENT_DRIVER_ENGINE_RUNNER_H_
 #define MAINSTAY_AGENT_DRIVER_ENGINE_RUNNER_H_
 
@@ -22,6 +24,7 @@
 
 #include "absl/status/status.h"
 #include "agent/driver/interfaces.h"
+#include "agent/driver/storage_watch.h"
 #include "agent/runtime/base/loop.h"
 #include "agent/runtime/base/worker.h"
 #include "lib/election/action.h"
@@ -64,8 +67,15 @@ class EngineRunner {
     std::function<void(election::EngineDone, Duration took)> done;
     std::function<void(Duration took)> probed;
   };
-  EngineRunner(Loop* loop, Worker* worker, engine::Engine* engine, FenceControl* fence, Options options,
-               Sink sink);
+  struct Parts {
+    Loop* loop;
+    Worker* worker;
+    Worker* pulse_worker;
+    engine::Engine* engine;
+    FenceControl* fence;
+    StorageWatch* storage;
+  };
+  EngineRunner(const Parts& parts, Options options, Sink sink);
 
   void Start();  // begins to probe
   void Stop();   // no more probes; what runs is cancelled
@@ -88,6 +98,7 @@ class EngineRunner {
 
   void SetProbe(Duration interval, Duration timeout, Duration hung_after);
   bool stuck() const { return stuck_; }
+  bool hangs() const { return stuck_ && !MayWaitForDisk(); }  // stuck, and a slow disk is no excuse
   const election::DbReport& last() const { return last_; }
   static constexpr size_t kMaxTasks = 4;
 
@@ -130,6 +141,12 @@ class EngineRunner {
   void BoundWait(const election::EngineRequest& op);
   void TickProbe();
   void EvaluateProbe(election::DbReport report, MonoTime ended);
+  bool NeedsPulses() const;
+  bool MayWaitForDisk() const;
+  void Pulse();
+  void AwaitPulse();
+  void EvaluatePulse(MonoTime began, election::Verdict verdict);
+  static bool WritesFiles(const Job& job);
   static bool IsRoutine(const election::EngineRequest& op, const election::EngineRequest& last_follow);
   static bool ExpectsExit(const Job& job);
   static bool MayStart(const Job& job);
@@ -137,8 +154,10 @@ class EngineRunner {
 
   Loop* const loop_;
   Worker* const worker_;
+  Worker* const pulse_worker_;
   engine::Engine* const engine_;
   FenceControl* const fence_;
+  StorageWatch* const storage_;
   Options options_;
   const Sink sink_;
 
@@ -153,6 +172,8 @@ class EngineRunner {
   TimerId overdue_ = 0;
   TimerId next_probe_ = 0;
   TimerId recancel_ = 0;
+  TimerId pulse_late_ = 0;
+  bool pulsing_ = false;      // Engine::Pulse has not returned
   uint64_t kill_serial_ = 0;  // id of the Kill sent directly to the shim
 
   health::Tracker tracker_;

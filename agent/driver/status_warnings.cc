@@ -194,6 +194,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
     warn(problem::kOperationHangs,
          "A database operation of this agent hangs: check the database's log and its file system. This "
          "member is hung; a stalled volume is a common cause.");
+  warn(problem::kSlowStorage, extras.slow_storage);
   AddLockWarnings(s, extras, v);
   AddSourceWarnings(s, extras, now, v);
   AddLossRisk(s, now, v);

@@ -36,6 +36,7 @@ struct ViewExtras {
   election::Role role = election::Role::kUnknown;
   ShimFacts shim;
   bool engine_stuck = false;
+  std::string slow_storage;         // StorageWatch::Warning
   std::string store_problem;        // of the last failed request
   std::string refused;              // warning about a rejected configuration file; "": none
   std::vector<std::string> doubts;  // warnings about settings in force (agent/config/config_warnings.h)

@@ -211,6 +211,7 @@ constinit const EngineBuilder kPostgresBuilder = {
     .metrics = BuildPostgresMetrics,
     .stop_timeout = [](const Config& config) { return config.postgresql.stop_timeout; },
     .space_warnings = WalWarningsOf,
+    .log_folder = "pg_wal",
 };
 
 }  // namespace mainstay::agent

@@ -68,6 +68,7 @@ struct EngineBuilder {
   Duration (*stop_timeout)(const Config& config);  // of the server's clean shutdown
   // Makes a check of what fills the volumes, which runs on a worker and may block. May be null.
   std::function<std::vector<std::string>()> (*space_warnings)(const Config& config);
+  const char* log_folder;  // in the data directory, if it can be a link to another volume; else null
 };
 
 template <typename Parser>

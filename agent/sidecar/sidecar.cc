@@ -91,6 +91,7 @@ class Sidecar final : public Agent, private Part {
   BuiltEngine engine_;
   std::unique_ptr<ThreadWorker> store_worker_;
   std::unique_ptr<ThreadWorker> engine_worker_;
+  LazyWorker pulse_worker_{"pulse", 1};
   std::unique_ptr<FenceKeeper> fence_;
   std::unique_ptr<RpcPeerLink> peers_;
   std::unique_ptr<NodeProber> node_prober_;
@@ -154,6 +155,11 @@ void Sidecar::BuildDriver(election::PersistentState persistent) {
   parts.store_worker = store_worker_.get();
   parts.store = store_.get();
   parts.engine_worker = engine_worker_.get();
+  parts.pulse_worker = &pulse_worker_;
+  if (config_.engine->has_server) {
+    parts.storage_worker = volume_worker_.get();
+    parts.test_write = TestWriteBeside(DataDirOf(config_), builder_.log_folder);
+  }
   parts.engine = engine_.engine.get();
   parts.fence = fence_.get();
   parts.peers = peers_.get();
@@ -186,6 +192,7 @@ absl::Status Sidecar::Build() {
   parts_.Add(labels_);
   parts_.Add(volume_worker_.get());
   parts_.Add(engine_worker_.get(), seconds(2));
+  parts_.Add(&pulse_worker_);
   parts_.Add(store_worker_.get());
   parts_.Add(fence_.get());
   parts_.Add(node_prober_.get());

@@ -113,6 +113,17 @@ struct Majors {
   friend bool operator==(const Majors&, const Majors&) = default;
 };
 
+// The member's storage is so slow that it explains why probes fail (lib/health/storage.h).
+struct StorageStall {
+  MonoTime since;      // when the first of the slow test writes began
+  Duration longest{};  // of these writes, including one that has not ended
+};
+// How quick a member's storage has been lately.
+struct StorageReport {
+  Duration longest{};  // of its test writes in the last half minute, including one that has not ended
+  Duration age{};      // since its last successful test write began (max when there was none)
+};
+
 struct DbReport {
   MonoTime at;  // when the probe began
   DbState state = DbState::kUnknown;
@@ -157,6 +168,9 @@ struct DbReport {
   MonoTime restarted_at;      // when `mainstay restart` last ended; probes do not see such a restart
   uint16_t tls_port = 0;      // becomes Member::db_tls_port; no decision depends on it
   bool ports_closed = false;  // it takes no client yet after a handover; only for the status
+  std::optional<StorageStall> stall;
+  // The agent is busy, and has only asked whether the server answers. Only `at`, `verdict` and `stall` are set.
+  bool pulse = false;
 };
 
 // ---- operations of the engine, one at a time, in order ----
@@ -232,7 +246,8 @@ struct PeerReport {
   bool node_silent = false;         // the node of record_epoch's holder does not answer the sender
   std::optional<Epoch> site_since;  // Site::since as the sender has stored it; absent: an older agent
   Majors programs;
-  bool fenced = false;  // it freezes when asked, but will not stream
+  bool fenced = false;                   // it freezes when asked, but will not stream
+  std::optional<StorageReport> storage;  // added by the driver; absent: an older agent
 };
 // One attempt to connect to the node of NodeToProbe() has ended. Answers need only be told after a miss.
 struct NodeProbed {

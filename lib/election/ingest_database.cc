@@ -26,11 +26,19 @@ void AdoptEngineTerm(State& s, Epoch term) {
   if (term != 0) s.memory.lineage = term;
 }
 
+void IngestPulse(State& s, const DbReport& e) {
+  if (s.db.state != DbState::kRunning) return;
+  s.db.at = e.at;
+  s.db.verdict = e.verdict;
+  s.db.stall = e.stall;
+}
+
 }  // namespace
 
 void IngestDb(Context& c, const DbReport& e) {
   State& s = c.s;
   if (e.at < s.engine_done_at && s.db_known) return;  // began before the last operation ended: stale
+  if (e.pulse) return IngestPulse(s, e);
   if (s.db.full && !e.full) s.room_since = c.now;
   s.db = e;
   s.db_known = true;

@@ -65,6 +65,8 @@ void ActHung(Context& c);
 bool Hung(const Context& c);
 // Killing the primary's in-memory database would destroy the last copy, or repeat a failover that did not help.
 bool MustNotKill(const Context& c);
+bool HungByStorage(const Context& c);
+void ActHungByStorage(Context& c);
 bool HungButNeeded(const Context& c);
 void ActHungButNeeded(Context& c);
 bool Demoted(const Context& c);

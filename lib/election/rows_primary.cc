@@ -57,15 +57,47 @@ void ActReopen(Context& c) {
   s.opening->in_place = true;
 }
 
-// Another member could take over with this term's data: it streams, or it has all that the primary was last
+static bool CouldLead(const Context& c, const Peer& p) {
+  const PeerReport& r = p.report;
+  return PeerFresh(c.s, p, c.now) && r.db_running && !r.empty && !r.self.no_failover &&
+         OnLineage(c.s, r.position);
+}
+
+// The member could take over with this term's data: it streams, or it has all that the primary was last
 // seen to have (a replica gives up its link to a primary that is silent for long).
+static bool IsComplete(const Context& c, const Peer& p) {
+  return CouldLead(c, p) && (p.report.can_vote || p.report.position.offset >= c.s.db.offset);
+}
+
 static bool AnotherIsComplete(const Context& c) {
+  return std::any_of(c.s.peers.begin(), c.s.peers.end(), [&](const Peer& p) { return IsComplete(c, p); });
+}
+
+// The member has written since this one's storage stalled, and many times faster. Volumes that are throttled
+// alike differ by less. An older agent does not measure, and counts as better off.
+static bool IsBetterOff(const Peer& p, const StorageStall& stall) {
+  constexpr int kTimesFaster = 10;
+  const std::optional<StorageReport>& theirs = p.report.storage;
+  return !theirs.has_value() ||
+         (theirs->age <= p.at - stall.since && theirs->longest <= stall.longest / kTimesFaster);
+}
+
+// A takeover needs as many working volumes as it must freeze voters.
+static bool SuccessorIsBetterOff(const Context& c, const StorageStall& stall) {
   const State& s = c.s;
-  return std::any_of(s.peers.begin(), s.peers.end(), [&](const Peer& p) {
-    const PeerReport& r = p.report;
-    if (!PeerFresh(s, p, c.now) || !r.db_running || r.empty || r.self.no_failover) return false;
-    return OnLineage(s, r.position) && (r.can_vote || r.position.offset >= s.db.offset);
+  const bool any = s.view->voters.empty();
+  const auto better = std::count_if(s.peers.begin(), s.peers.end(), [&](const Peer& p) {
+    const bool fits = c.set().volatile_data ? IsComplete(c, p) : CouldLead(c, p);
+    return fits && (any || s.view->HasVoter(p.report.name)) && IsBetterOff(p, stall);
   });
+  return better >= std::max(s.view->freeze, 1);
+}
+
+// A kill would only add a recovery or a full resync on the slow storage.
+static bool WaitsForStorage(const Context& c) {
+  const DbReport& db = c.s.db;
+  return db.state == DbState::kRunning && db.verdict == Verdict::kHung && db.stall.has_value() &&
+         !SuccessorIsBetterOff(c, *db.stall);
 }
 
 // If the primaries before this one failed too, the cause probably moves with the role, such as a command that
@@ -76,10 +108,12 @@ static MonoTime NextKillAt(const State& s) {
          LeaseWait(s) * kLeasesPerFailure * static_cast<int64_t>(s.view->failed_openings.size());
 }
 
-bool MustNotKill(const Context& c) {
+static bool HasNeededData(const Context& c) {
   return c.set().volatile_data && c.s.db.state == DbState::kRunning &&
          (!AnotherIsComplete(c) || c.now < NextKillAt(c.s));
 }
+
+bool MustNotKill(const Context& c) { return HasNeededData(c) || WaitsForStorage(c); }
 
 static bool OpenButHung(const Context& c) {
   return c.set().database && c.s.open_epoch != 0 && c.s.db.verdict == Verdict::kHung && EngineIdle(c.s) &&
@@ -94,9 +128,22 @@ void ActHung(Context& c) {
   c.s.demotion->failed_early = JustOpened(c) || c.set().volatile_data;
 }
 
-// Reported once, until another decision was made.
+// These two are reported once, until another decision was made.
+bool HungByStorage(const Context& c) {
+  return OpenButHung(c) && WaitsForStorage(c) && std::string_view(c.s.last_reason) != "primary.slow-storage";
+}
+
+void ActHungByStorage(Context& c) {
+  c.facts = "a write takes " + Seconds(c.s.db.stall.value_or(StorageStall{}).longest) + " here";
+  for (const Peer& p : c.s.peers) {
+    if (PeerFresh(c.s, p, c.now) && p.report.storage.has_value())
+      c.facts += ", " + Seconds(p.report.storage->longest) + " on " + p.report.name;
+  }
+}
+
 bool HungButNeeded(const Context& c) {
-  return OpenButHung(c) && MustNotKill(c) && std::string_view(c.s.last_reason) != "primary.spared";
+  return OpenButHung(c) && HasNeededData(c) && !WaitsForStorage(c) &&
+         std::string_view(c.s.last_reason) != "primary.spared";
 }
 
 void ActHungButNeeded(Context& c) {

@@ -179,6 +179,11 @@ const Row kRows[] = {
     {"primary.hung", In(Phase::kPrimary), "the write probe has not succeeded for too long",
      "The database is hung: it runs but cannot write. Kill it, then let a replica take over.", "stepdown",
      false, Hung, ActHung},
+    // Cloud volumes are throttled or paused together.
+    {"primary.slow-storage", In(Phase::kPrimary),
+     "the database is hung, its storage is slow, and no successor's is much faster",
+     "The database waits for its storage, and no successor is better off: keep the lock and wait.", "", false,
+     HungByStorage, ActHungByStorage},
     // In-memory data die with the process.
     {"primary.spared", In(Phase::kPrimary),
      "the in-memory database is hung, and no other member has its data, or the last failover did not help",

@@ -147,6 +147,9 @@ class Engine {
   // Reports the database's state and health by `deadline`. Never fails: what it cannot find out is kUnknown.
   virtual election::DbReport Probe(MonoTime deadline) = 0;
   virtual Details LastDetails() = 0;  // of the last Probe; any thread
+  // Only the verdict of a probe, while the worker is busy. It is called on another thread, so it uses a new
+  // connection and writes no file. Cancel does not end it.
+  virtual election::Verdict Pulse(MonoTime /*deadline*/) { return election::Verdict::kUnknown; }
 
   // The election's persistent state. It is stored in the data directory's parent, so that it survives a
   // clone.

@@ -51,6 +51,9 @@ MAINSTAY_PROBLEM(kSaturated, "member.saturated", kDatabase, kRisk, kLasting,
 MAINSTAY_PROBLEM(kHung, "member.hung", kMember, kWarning, kLasting,
     "The database runs, but its probe does not complete",
     "Check its log and its volume.")
+MAINSTAY_PROBLEM(kSlowStorage, "member.slow-storage", kOther, kWarning, kLasting,
+    "Writes to the member's volume take so long that clients may wait",
+    "Check the volume's limits of IOPS and throughput, its burst credits, and what else uses the disk.")
 MAINSTAY_PROBLEM(kOperationHangs, "member.operation-hangs", kMember, kWarning, kLasting,
     "A database operation of the agent does not return",
     "Check whether the volume has stalled.")

@@ -130,6 +130,8 @@ mainstay_cluster_test(hosts_file 290 long)
 mainstay_cluster_test(savepoints 290 long)
 # Replay after a crash and archive_command take longer than their time-outs.
 mainstay_cluster_test(slow_server 400 long)
+# Volumes that pause, under PostgreSQL and Redis.
+mainstay_cluster_test(slow_storage 600 long)
 # Clients have every connection when a member returns.
 mainstay_cluster_test(full_pool 400 long)
 mainstay_cluster_test(durability 290 long)

@@ -62,4 +62,15 @@ bool ThreadWorker::Stop(Duration patience) {
   return false;
 }
 
+bool LazyWorker::Run(std::function<void()> job) {
+  if (stopped_) return false;
+  if (worker_ == nullptr) worker_ = std::make_unique<ThreadWorker>(name_, queue_);
+  return worker_->Run(std::move(job));
+}
+
+bool LazyWorker::Stop(Duration patience) {
+  stopped_ = true;
+  return worker_ == nullptr || worker_->Stop(patience);
+}
+
 }  // namespace mainstay::agent

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "agent/runtime/base/part.h"
 #include "lib/base/thread.h"
@@ -44,6 +45,20 @@ class ThreadWorker : public Worker, public Part {
   struct Shared;  // outlives a thread that was left behind
   std::shared_ptr<Shared> shared_;
   BoundedThread thread_;
+};
+
+// For rare jobs: the thread starts with the first one. Run and Stop from one thread.
+class LazyWorker : public Worker, public Part {
+ public:
+  LazyWorker(std::string name, size_t queue) : name_(std::move(name)), queue_(queue) {}
+  bool Run(std::function<void()> job) override;
+  bool Stop(Duration patience) final;
+
+ private:
+  const std::string name_;
+  const size_t queue_;
+  std::unique_ptr<ThreadWorker> worker_;
+  bool stopped_ = false;
 };
 
 }  // namespace mainstay::agent

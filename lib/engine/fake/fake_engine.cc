@@ -132,6 +132,12 @@ absl::Status FakeEngine::Refused(const FakeWorld::Db& db) {
   return absl::OkStatus();
 }
 
+election::Verdict FakeEngine::Pulse(MonoTime) {
+  Lock lock(world_->mutex_);
+  const FakeWorld::Db& db = world_->Of(name_);
+  return db.state == DbState::kRunning && !db.hung ? election::Verdict::kOk : election::Verdict::kUnknown;
+}
+
 DbReport FakeEngine::Probe(MonoTime) {
   Lock lock(world_->mutex_);
   FakeWorld::Db& db = world_->Of(name_);

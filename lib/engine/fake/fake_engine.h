@@ -90,6 +90,7 @@ class FakeEngine : public Engine {
   FakeEngine(std::shared_ptr<FakeWorld> world, election::Name name, std::string address);
 
   election::DbReport Probe(MonoTime deadline) override;
+  election::Verdict Pulse(MonoTime deadline) override;
   Details LastDetails() override;
   absl::StatusOr<election::PersistentState> LoadPersistentState() override;
   absl::Status SavePersistentState(const election::PersistentState& memory) override;

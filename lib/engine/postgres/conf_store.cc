@@ -1,6 +1,8 @@
 #include "lib/engine/postgres/conf_store.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <cstdio>
 #include <filesystem>
 #include <iterator>
 #include <system_error>
@@ -25,6 +27,8 @@ namespace {
 
 constexpr Duration kSummaryCheckInterval = std::chrono::seconds(15);
 constexpr Duration kSummarizeAgain = std::chrono::hours(6);
+// Base backups and pg_rewind skip names with this prefix.
+constexpr char kStagedConfName[] = "pgsql_tmp.mainstay.conf";
 
 // SummaryFacts. Names of functions and operators resolve in pg_catalog: the sessions pin search_path.
 constexpr char kSummaryFacts[] =
@@ -123,13 +127,18 @@ absl::StatusOr<std::vector<std::string>> ConfStore::EditedFiles() const {
   return out;
 }
 
-absl::Status ConfStore::WriteRole(const std::string& dir, const RoleState& role) {
+absl::StatusOr<std::string> ConfStore::RoleText(const std::string& dir, const RoleState& role,
+                                                bool* certified) {
   Settings settings = ServerSettings(dir);
-  const bool certified = certificate_.AddTo(dir, &settings);
+  *certified = certificate_.AddTo(dir, &settings);
   // Around an upgrade, new data beside the present ones may have another version.
   const int major = DataDir(dir, options_.member).Major().value_or(binaries_.ConfMajor());
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string text,
-                            BuildConf({&options_, &settings, major, &minimums_, summarize_, members_}, role));
+  return BuildConf({&options_, &settings, major, &minimums_, summarize_, members_}, role);
+}
+
+absl::Status ConfStore::WriteRole(const std::string& dir, const RoleState& role) {
+  bool certified = false;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, RoleText(dir, role, &certified));
   MAINSTAY_RETURN_IF_ERROR(WriteOwnFile(dir, kConfName, text));
   return certified || dir != dir_.path() ? absl::OkStatus() : certificate_.RemoveCopy();
 }
@@ -208,6 +217,27 @@ absl::Status ConfStore::SetRole(const RoleState& role) {
   role_known_ = true;
   return absl::OkStatus();
 }
+
+absl::Status ConfStore::StageRole(const RoleState& role) {
+  MAINSTAY_RETURN_IF_ERROR(dir_.CheckData());
+  bool certified = false;
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string text, RoleText(dir_.path(), role, &certified));
+  staged_role_ = role;
+  staged_hash_ = Fnv1a64(text);
+  return AtomicWriteFile(dir_.In(kStagedConfName), text, {.mode = 0600});
+}
+
+absl::Status ConfStore::CommitStagedRole() {
+  const std::string path = dir_.In(kConfName);
+  if (std::rename(dir_.In(kStagedConfName).c_str(), path.c_str()) != 0)
+    return ErrnoStatus(errno, "replacing", path);
+  written_[path] = staged_hash_;
+  role_ = staged_role_;
+  role_known_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status ConfStore::SyncRole() { return SyncDir(dir_.path()); }
 
 absl::Status ConfStore::Reload(MonoTime deadline) {
   const absl::Status asked = control_.Sql("SELECT pg_catalog.pg_reload_conf()", {}, deadline).status();

@@ -43,6 +43,10 @@ class ConfStore {
   bool archives() const { return guard_.Active().archives; }
   bool role_known() const { return role_known_; }
   absl::Status SetRole(const RoleState& role);  // writes the data directory's files, and remembers it
+  // SetRole in steps, for mainstay.conf alone. Only the first and the last step wait for the disk.
+  absl::Status StageRole(const RoleState& role);
+  absl::Status CommitStagedRole();
+  absl::Status SyncRole();
   // Call after swapping in a directory whose files already contain `role`.
   void AdoptRole(const RoleState& role) {
     role_ = role;
@@ -78,6 +82,7 @@ class ConfStore {
 
  private:
   absl::Status WriteAccess(const std::string& dir);  // pg_hba.conf and pg_ident.conf
+  absl::StatusOr<std::string> RoleText(const std::string& dir, const RoleState& role, bool* certified);
   // mainstay.conf only.
   absl::Status WriteRole(const std::string& dir, const RoleState& role);
   absl::Status WriteOwnFile(const std::string& dir, const char* name, const std::string& text);
@@ -97,6 +102,8 @@ class ConfStore {
   MemberCertificate certificate_;
   std::optional<bool> certificate_loaded_;  // by the last KeepCertificate
   RoleState role_;
+  RoleState staged_role_;
+  uint64_t staged_hash_ = 0;
   std::string installer_;
   std::string members_;
   bool members_loaded_ = true;

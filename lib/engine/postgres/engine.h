@@ -51,6 +51,7 @@
 #include "lib/engine/postgres/pools.h"
 #include "lib/engine/postgres/postmaster.h"
 #include "lib/engine/postgres/primary_client.h"
+#include "lib/engine/postgres/pulse.h"
 #include "lib/engine/postgres/replay_unblocker.h"
 #include "lib/engine/postgres/settings_review.h"
 #include "lib/engine/postgres/slots.h"
@@ -76,6 +77,7 @@ class PostgresEngine : public Engine {
   absl::Status Configure(Settings settings);
 
   election::DbReport Probe(MonoTime deadline) override;
+  election::Verdict Pulse(MonoTime deadline) override { return pulse_.Ask(deadline); }
   Details LastDetails() override;
   absl::StatusOr<election::PersistentState> LoadPersistentState() override;
   absl::Status SavePersistentState(const election::PersistentState& memory) override;
@@ -262,6 +264,7 @@ class PostgresEngine : public Engine {
   AccountKeeper accounts_;
   CollationCheck collations_;
   TlsCheck tls_check_;
+  PulseSession pulse_;
   ClientProbe clients_;
   OutageHandover handover_;
   ProgressCheck progress_;

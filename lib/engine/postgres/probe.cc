@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/engine.h"
@@ -48,11 +47,6 @@ constexpr char kSelf[] =
     " pg_catalog.current_setting('ssl')::pg_catalog.bool"
     " FROM (SELECT pg_catalog.pg_is_in_recovery() AS standby OFFSET 0) r"
     " LEFT JOIN pg_catalog.pg_stat_wal_receiver w ON r.standby";
-
-// The SQLSTATE reports a full disk, an I/O error or corruption: the server answers, but cannot write.
-bool IndicatesDamage(const std::string& state) {
-  return state == "53100" || absl::StartsWith(state, "58") || absl::StartsWith(state, "XX");
-}
 
 // "15.20 (Debian 15.20-0+deb12u1)" -> "15.20"
 std::string ShortVersion(const std::string& text) { return text.substr(0, text.find(' ')); }
@@ -248,6 +242,7 @@ DbReport PostgresEngine::Probe(MonoTime deadline) {
   ClearCancel();
   DbReport report;
   report.at = BootClock().Now();
+  if (!probe_.open()) pulse_.SetLogin(control_.Local(options_.agent_role, options_.socket_dir, 30'000));
   report.full = CheckDisksFull(report.at);
   KeepPasswords(report.at);
   for (election::Member& peer : peers_.members)

@@ -103,6 +103,16 @@ absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTim
   role.sync = value;
   Position at;
   absl::Status status;
+  // The time of the agent's own writes is not taken from the server's.
+  const auto on_disk = [&deadline](const auto& write) {
+    const MonoTime began = BootClock().Now();
+    absl::Status written = write();
+    deadline = deadline + (BootClock().Now() - began);
+    return written;
+  };
+  // All commits wait under the barrier, so the file that lifts it is written first.
+  MAINSTAY_RETURN_IF_ERROR(
+      on_disk([&] { return value.empty() ? conf_.SetRole(role) : conf_.StageRole(role); }));
   if (!value.empty()) {
     RoleState barrier = role;
     barrier.sync = BarrierValue(names);
@@ -114,7 +124,7 @@ absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTim
     }
     status = [&]() -> absl::Status {
       if (need_sentinel) MAINSTAY_RETURN_IF_ERROR(sentinel.Connect(options, deadline));
-      MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(barrier));
+      MAINSTAY_RETURN_IF_ERROR(on_disk([&] { return conf_.SetRole(barrier); }));
       MAINSTAY_RETURN_IF_ERROR(conf_.Reload(deadline));
       MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", barrier.sync, deadline));
       MAINSTAY_RETURN_IF_ERROR(AwaitWalsenders(names, deadline));
@@ -123,13 +133,14 @@ absl::StatusOr<LogEnd> SyncSet::Apply(const election::EngineRequest& op, MonoTim
       MAINSTAY_ASSIGN_OR_RETURN(at, wal_.OfPrimary(deadline));
       return absl::OkStatus();
     }();
+    // Lift the barrier even if the proof failed: the caller knows that both the old and the new names are safe
+    // now.
+    MAINSTAY_RETURN_IF_ERROR(conf_.CommitStagedRole());
   }
-  // Lift the barrier even if the proof failed: the caller knows that both the old and the new names are safe
-  // now.
   const MonoTime soon = std::max(deadline, BootClock().Now() + milliseconds(300));
-  MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(role));
   MAINSTAY_RETURN_IF_ERROR(conf_.Reload(soon));
   MAINSTAY_RETURN_IF_ERROR(conf_.AwaitSetting("synchronous_standby_names", value, soon));
+  if (!value.empty()) status.Update(conf_.SyncRole());
   MAINSTAY_RETURN_IF_ERROR(status);
   if (value.empty()) {
     waits_proven_ = false;
@@ -153,9 +164,8 @@ void SyncSet::Guard(const std::string& sync_in_force) {
         "synchronous_standby_names is not what the election set: setting it again",
         {{"found", sync_in_force}});
   }
-  const MonoTime soon = BootClock().Now() + milliseconds(200);
   absl::Status status = conf_.SetRole(conf_.role());
-  if (status.ok()) status = conf_.Reload(soon);
+  if (status.ok()) status = conf_.Reload(BootClock().Now() + milliseconds(200));
   if (!status.ok())
     Log(LogLevel::kWarn, "postgres", "could not restore synchronous_standby_names", {{"error", status}});
 }

@@ -53,6 +53,14 @@ absl::Status Move(const std::vector<std::string>& names, const std::string& from
 
 }  // namespace
 
+DataDir::DataDir(const Instance& instance)
+    : options_(instance.options),
+      guard_(instance.guard),
+      board_(instance.board),
+      file_([path = DataStatePath(instance.options)](const std::string& text) {
+        return AtomicWriteFile(path, text, {.mode = 0600});
+      }) {}
+
 absl::Status DataDir::Load() {
   if (loaded_) return absl::OkStatus();
   const std::string path = DataStatePath(options_);
@@ -70,18 +78,26 @@ absl::Status DataDir::Load() {
 }
 
 absl::Status DataDir::Save(const DataState& data) {
-  if (loaded_ && data == data_) return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(DataStatePath(options_), EncodeDataState(data), {.mode = 0600}));
+  if (loaded_ && data == data_) {
+    file_.Flush();
+    return absl::OkStatus();
+  }
+  MAINSTAY_RETURN_IF_ERROR(file_.Write(EncodeDataState(data)));
   data_ = data;
   loaded_ = true;
   return absl::OkStatus();
 }
 
-// If saving fails, the older state stays: after a restart the member claims less than it has.
+// Until it is saved, the file has the older state: after a restart the member claims less than it has. A failed
+// write is repeated by the next call.
 void DataDir::Keep(const DataState& next) {
-  if (const absl::Status kept = Save(next); !kept.ok())
+  const absl::Status failed = file_.TakeError();
+  if (!failed.ok())
     Log(LogLevel::kWarn, "redis", "the data's position could not be saved: check the data volume",
-        {{"error", kept}});
+        {{"error", failed}});
+  if (failed.ok() && next == data_) return;
+  data_ = next;
+  file_.Post(EncodeDataState(data_));
 }
 
 bool DataDir::IsKnownProcess(const Info& info) const {

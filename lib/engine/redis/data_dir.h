@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/engine/common/background_file.h"
 #include "lib/engine/redis/data/data_state.h"
 #include "lib/engine/redis/instance.h"
 
@@ -18,13 +19,13 @@ inline constexpr char kBeforeRestore[] = "before-restore-";  // a folder; Unix t
 
 class DataDir {
  public:
-  explicit DataDir(const Instance& instance)
-      : options_(instance.options), guard_(instance.guard), board_(instance.board) {}
+  explicit DataDir(const Instance& instance);
 
   absl::Status Load();  // reads the state file once; a damaged file stays an error
-  const DataState& state() const { return data_; }  // changes only when it has been saved
-  absl::Status Save(const DataState& data);
-  void Keep(const DataState& next);             // Save, with the error logged
+  const DataState& state() const { return data_; }
+  absl::Status Save(const DataState& data);  // the state changes only if it is durable
+  // For what the agent has observed: the state changes at once, and is saved in the background.
+  void Keep(const DataState& next);
   bool IsKnownProcess(const Info& info) const;  // the one that holds the data as the election knows them
   void Identify(election::DbReport* report) const;
   AofFiles ReadAof() const;
@@ -68,6 +69,7 @@ class DataDir {
   const SettingsGuard& guard_;
   StatusBoard& board_;
 
+  BackgroundFile file_;
   DataState data_;
   bool loaded_ = false;
   std::optional<DataState> damaged_;

@@ -9,7 +9,7 @@
 // open it, under an armed fence, and only the process whose data the election compared. Replicas log in as
 // the user of the epoch that they follow, which exists only on the primary of that epoch (names.h).
 //
-// Thread rules: as engine.h: one thread, except Cancel, LastDetails, Members and Configure.
+// Thread rules: as engine.h: one thread, except Cancel, Pulse, LastDetails, Members and Configure.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_ENGINE_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_ENGINE_H_
 
@@ -40,6 +40,7 @@ class RedisEngine : public Engine {
   void AdmitBackups(bool admit) { server_.AdmitBackups(admit); }  // any thread
 
   election::DbReport Probe(MonoTime deadline) override;
+  election::Verdict Pulse(MonoTime deadline) override { return AskPulse(options_, deadline); }
   Details LastDetails() override { return board_.Read(); }
   absl::StatusOr<election::PersistentState> LoadPersistentState() override;
   absl::Status SavePersistentState(const election::PersistentState& memory) override;

@@ -53,6 +53,24 @@ std::string WhyProbeRefused(const absl::Status& status) {
 
 }  // namespace
 
+// An unknown command needs no login, and is refused at once even under CLIENT PAUSE or during a script.
+Verdict AskPulse(const Options& options, MonoTime deadline) {
+  constexpr Duration kSlice = std::chrono::milliseconds(200);
+  Connection connection(nullptr);
+  if (!connection.Connect({options.socket, "", 0, "", ""}, deadline).ok()) return Verdict::kHung;
+  // A server that has reached maxclients says so and hangs up.
+  if (!connection.Send({{"mainstay"}}, deadline).ok()) return Verdict::kSaturated;
+  shim::Client shim(options.shim_socket);
+  // The shim measures the CPU time between two requests, so its first answer does not count.
+  for (bool first = true; BootClock().Now() < deadline; first = false) {
+    const absl::Status status = connection.Receive(std::min(deadline, BootClock().Now() + kSlice)).status();
+    if (!absl::IsDeadlineExceeded(status)) return status.ok() ? Verdict::kOk : Verdict::kUnknown;
+    const absl::StatusOr<shim::State> state = shim.GetState(BootClock().Now() + kSlice);
+    if (!first && state.ok() && (state->flags & shim::wire::kComputing) != 0) return Verdict::kSaturated;
+  }
+  return Verdict::kHung;
+}
+
 void ProbeSession::OnStart() {
   board_.EndRun();
   silent_ = last_.writable = false;

@@ -16,6 +16,9 @@
 
 namespace mainstay::engine::redis {
 
+// Engine::Pulse of Redis. Any thread.
+election::Verdict AskPulse(const Options& options, MonoTime deadline);
+
 class ProbeSession {
  public:
   ProbeSession(const Instance& instance, Server& server, ServerUsers& users, const DataState& data)

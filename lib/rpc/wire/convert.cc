@@ -145,6 +145,11 @@ absl::StatusOr<election::PeerReport> FromProto(const v1::PeerReport& in) {
   if (in.has_stream_age()) {
     MAINSTAY_ASSIGN_OR_RETURN(out.stream_age, Age(in.stream_age(), "stream_age"));
   }
+  if (in.has_longest_write()) {
+    election::StorageReport& storage = out.storage.emplace();
+    MAINSTAY_ASSIGN_OR_RETURN(storage.longest, Age(in.longest_write(), "longest_write"));
+    MAINSTAY_ASSIGN_OR_RETURN(storage.age, Age(in.write_age(), "write_age"));
+  }
   out.name = in.name();
   out.record_epoch = in.record_epoch();
   out.promised = in.promised();
@@ -177,6 +182,10 @@ void ToProto(const election::PeerReport& in, const std::string& cluster, v1::Pee
   out->set_can_vote(in.can_vote);
   SetAge(in.record_age, out->mutable_record_age());
   if (in.stream_age < kMaxAge) SetAge(in.stream_age, out->mutable_stream_age());
+  if (in.storage) {
+    SetAge(in.storage->longest, out->mutable_longest_write());
+    SetAge(in.storage->age, out->mutable_write_age());
+  }
   out->set_lock_changed(in.lock_changed);
   out->set_take(in.take);
   out->set_previous_major(in.programs.previous);

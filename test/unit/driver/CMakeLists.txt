@@ -1,5 +1,5 @@
 if(NOT MAINSTAY_AGENT)
   return()
 endif()
-mainstay_test(NAME unit_driver_cluster SOURCES cluster_admin_test.cc cluster_ending_test.cc cluster_test.cc sim_cluster.cc cluster_status_test.cc cluster_upgrade_test.cc DEPS mainstay::driver mainstay::engine_fake LABELS unit TIMEOUT 200)
+mainstay_test(NAME unit_driver_cluster SOURCES cluster_admin_test.cc cluster_ending_test.cc cluster_test.cc sim_cluster.cc cluster_status_test.cc cluster_storage_test.cc cluster_upgrade_test.cc DEPS mainstay::driver mainstay::engine_fake LABELS unit TIMEOUT 200)
 mainstay_test(NAME unit_driver_threads SOURCES due_restart_test.cc engine_runner_test.cc incarnation_test.cc losses_test.cc pod_termination_test.cc publisher_test.cc threads_test.cc timelines_test.cc upgrade_view_test.cc DEPS mainstay::driver mainstay::engine_fake LABELS unit threads)

@@ -266,6 +266,7 @@ TEST(Cluster, AHungEngineThreadStopsNeitherFenceNorFailover) {
   ASSERT_TRUE(c.WaitConverged(3, seconds(60))) << c.Dump();
   const Name first = c.Primary();
   c.node(first).engine_worker->Hang(true);
+  c.world().Hang(first, true);  // one that answers would stay
   const auto took = c.WaitPrimary(seconds(30), first);
   ASSERT_TRUE(took.has_value()) << c.Dump();
   EXPECT_GE(c.node(first).fence->kills(), 1) << "killed past the worker\n" << c.Dump();

@@ -29,13 +29,20 @@ class Replaying : public engine::FakeEngine {
   uint64_t steps = 0;
 };
 
+struct Watches {
+  SimLoop* loop;
+  SimWorker pulses{loop};
+  StorageWatch storage{loop, nullptr, nullptr, {}, nullptr};
+};
+
 TEST(EngineRunner, WaitsForAPromotionThatMakesProgress) {
   SimLoop loop;
   SimWorker worker(&loop);
   Replaying engine;
   NoFence fence;
   std::optional<election::EngineDone> done;
-  EngineRunner runner(&loop, &worker, &engine, &fence, {},
+  Watches watches{&loop};
+  EngineRunner runner({&loop, &worker, &watches.pulses, &engine, &fence, &watches.storage}, {},
                       {.report = [](election::DbReport) {},
                        .done = [&](election::EngineDone d, Duration) { done = std::move(d); },
                        .probed = nullptr});
@@ -64,7 +71,8 @@ TEST(EngineRunner, KillsPastTheEngineOnlyIfItsProbeDoesNotEnd) {
     SimWorker worker(&loop);
     Replaying engine;
     NoFence fence;
-    EngineRunner runner(&loop, &worker, &engine, &fence, {},
+    Watches watches{&loop};
+    EngineRunner runner({&loop, &worker, &watches.pulses, &engine, &fence, &watches.storage}, {},
                         {.report = [](election::DbReport) {},
                          .done = [](election::EngineDone, Duration) {},
                          .probed = nullptr});
@@ -97,7 +105,8 @@ absl::Status ReinitBeside(const election::EngineRequest& op) {
   Replaying engine;
   NoFence fence;
   std::vector<uint64_t> answered;
-  EngineRunner runner(&loop, &worker, &engine, &fence, {},
+  Watches watches{&loop};
+  EngineRunner runner({&loop, &worker, &watches.pulses, &engine, &fence, &watches.storage}, {},
                       {.report = [](election::DbReport) {},
                        .done = [&](election::EngineDone d, Duration) { answered.push_back(d.id); },
                        .probed = nullptr});

@@ -147,6 +147,8 @@ void SimCluster::StartAgent(const Name& name) {
   n.fence = old.fence != nullptr ? std::move(old.fence) : std::make_unique<SimFence>(&loop_, world_, name);
   n.store_worker = std::make_unique<SimWorker>(&loop_, milliseconds(2));
   n.engine_worker = std::make_unique<SimWorker>(&loop_, milliseconds(10));
+  n.pulse_worker = std::make_unique<SimWorker>(&loop_);
+  n.storage_worker = std::make_unique<SimStorage>(&loop_);
   n.link = std::make_unique<SimLink>(this, name);
   n.instruments = std::make_unique<metrics::AgentInstruments>();
   DriverOptions options;
@@ -168,6 +170,9 @@ void SimCluster::StartAgent(const Name& name) {
   parts.store_worker = n.store_worker.get();
   parts.store = n.store.get();
   parts.engine_worker = n.engine_worker.get();
+  parts.pulse_worker = n.pulse_worker.get();
+  parts.storage_worker = n.storage_worker.get();
+  parts.test_write = [storage = n.storage_worker.get()](absl::Status*) { return storage->Waited(); };
   parts.engine = n.engine.get();
   parts.fence = n.fence.get();
   parts.peers = n.link.get();

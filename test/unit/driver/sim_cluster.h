@@ -114,6 +114,21 @@ class SimFence : public FenceControl {
   int fenced_ = 0;
 };
 
+// A test write takes as long as its job waits.
+class SimStorage : public SimWorker {
+ public:
+  explicit SimStorage(SimLoop* loop) : SimWorker(loop), clock_(loop) {}
+  bool Run(std::function<void()> job) override {
+    began_ = clock_->Now();
+    return SimWorker::Run(std::move(job));
+  }
+  Duration Waited() const { return clock_->Now() - began_; }
+
+ private:
+  const Clock* const clock_;
+  MonoTime began_;
+};
+
 class SimCluster {
  public:
   struct Options {
@@ -137,6 +152,8 @@ class SimCluster {
     std::unique_ptr<SimFence> fence;
     std::unique_ptr<SimWorker> store_worker;
     std::unique_ptr<SimWorker> engine_worker;
+    std::unique_ptr<SimWorker> pulse_worker;
+    std::unique_ptr<SimStorage> storage_worker;
     std::unique_ptr<PeerLink> link;
     std::unique_ptr<metrics::AgentInstruments> instruments;
     int audit_fd = -1;

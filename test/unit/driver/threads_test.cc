@@ -93,6 +93,7 @@ class Agent {
     parts.store_worker = &store_worker_;
     parts.store = &store_;
     parts.engine_worker = &engine_worker_;
+    parts.pulse_worker = &pulse_worker_;
     parts.engine = &engine_;
     parts.fence = &fence_;
     parts.peers = &nobody_;
@@ -111,6 +112,7 @@ class Agent {
   ~Agent() {
     OnLoop([this] { driver_->Stop(); });
     EXPECT_TRUE(engine_worker_.Stop(seconds(10)));
+    EXPECT_TRUE(pulse_worker_.Stop(seconds(10)));
     EXPECT_TRUE(store_worker_.Stop(seconds(10)));
     loop_.Stop();
     thread_.join();
@@ -140,6 +142,7 @@ class Agent {
   Agreeable fence_;
   ThreadWorker store_worker_;
   ThreadWorker engine_worker_;
+  LazyWorker pulse_worker_{"pulse", 1};
   engine::FakeEngine engine_{world_, "a", "127.0.0.1:2"};
   lease::MemoryStore store_{std::make_shared<lease::MemoryCell>()};
   Nobody nobody_;

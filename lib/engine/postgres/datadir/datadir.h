@@ -13,6 +13,7 @@
 //   <data>.mainstay.rewinding   pg_rewind did not finish: the data must not be started
 //   <data>.mainstay.abandoned   a whole timeline was discarded: absent members get no slot (slots.cc)
 //   <data>.mainstay.reinit      an administrator asked for a new clone: counts as empty
+//   <data>.mainstay.probe       the agent times its writes to this file
 //   <data>.mainstay.lock        held while the agent runs: one agent per data directory
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_DATADIR_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_DATADIR_DATADIR_H_

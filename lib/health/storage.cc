@@ -1,0 +1,60 @@
+#include "lib/health/storage.h"
+
+#include <algorithm>
+
+namespace mainstay::health {
+namespace {
+
+// A server needs several writes for one answer, but not this many. Without the limit, a slow volume would excuse
+// a stuck process for ever.
+constexpr int kWritesPerSilence = 20;
+
+// The storage is slow once writes of at least kNoticeable have taken kSlowTotal within the window.
+constexpr Duration kNoticeable = std::chrono::milliseconds(100);
+constexpr Duration kSlowTotal = std::chrono::seconds(5);
+
+}  // namespace
+
+void Storage::End(MonoTime now, Duration took, bool ok) {
+  pending_.reset();
+  writes_.push_back({now - took, now});
+  if (ok) proven_at_ = now - took;
+  while (writes_.front().ended < now - kWindow) writes_.pop_front();
+}
+
+std::deque<Storage::Write> Storage::Since(MonoTime since, MonoTime now) const {
+  std::deque<Write> out;
+  for (const Write& write : writes_)
+    if (write.ended >= since) out.push_back(write);
+  if (pending_.has_value()) out.push_back({*pending_, now});
+  return out;
+}
+
+// After a slow write has ended, the server has `hung_after` to answer again.
+std::optional<election::StorageStall> Storage::Stall(MonoTime now, Duration silence) const {
+  const Duration least = std::max(stall_threshold(), silence / kWritesPerSilence);
+  std::optional<election::StorageStall> stall;
+  for (const Write& write : Since(now - hung_after_, now)) {
+    if (write.took() < least) continue;
+    if (!stall.has_value()) stall = election::StorageStall{.since = write.began};
+    stall->longest = std::max(stall->longest, write.took());
+  }
+  return stall;
+}
+
+election::StorageReport Storage::Report(MonoTime now) const {
+  election::StorageReport report;
+  for (const Write& write : Since(now - kWindow, now))
+    report.longest = std::max(report.longest, write.took());
+  report.age = proven_at_.has_value() ? now - *proven_at_ : Duration::max();
+  return report;
+}
+
+bool Storage::IsSlow(MonoTime now) const {
+  Duration total{};
+  for (const Write& write : Since(now - kWindow, now))
+    if (write.took() >= kNoticeable) total += write.took();
+  return total >= kSlowTotal;
+}
+
+}  // namespace mainstay::health

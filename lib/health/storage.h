@@ -1,0 +1,52 @@
+// Judges a member's storage by how long its test writes take. Pure: the caller supplies the time.
+//
+//   Storage storage(hung_after);
+//   storage.Begin(now);  ...  storage.End(now, took, ok);
+//   report.stall = storage.Stall(now, tracker.silence());
+#ifndef MAINSTAY_LIB_HEALTH_STORAGE_H_
+#define MAINSTAY_LIB_HEALTH_STORAGE_H_
+
+#include <deque>
+#include <optional>
+
+#include "lib/base/time.h"
+#include "lib/election/event.h"
+
+namespace mainstay::health {
+
+class Storage {
+ public:
+  static constexpr Duration kWindow = std::chrono::seconds(30);  // how long a write is remembered
+
+  explicit Storage(Duration hung_after) : hung_after_(hung_after) {}
+  void set_hung_after(Duration hung_after) { hung_after_ = hung_after; }
+
+  // One write at a time. One that fails shows a slow storage if it took long, but never a quick one.
+  void Begin(MonoTime now) { pending_ = now; }
+  void End(MonoTime now, Duration took, bool ok);
+  bool pending() const { return pending_.has_value(); }
+
+  // From this duration on, a write may be the reason why the database counts as hung.
+  Duration stall_threshold() const { return hung_after_ / 5; }
+  // Set if the storage explains why the database has been silent for `silence`.
+  std::optional<election::StorageStall> Stall(MonoTime now, Duration silence) const;
+  election::StorageReport Report(MonoTime now) const;  // for the other members
+  // Whether clients notice. A single hiccup does not count, unless it lasts for seconds.
+  bool IsSlow(MonoTime now) const;
+
+ private:
+  struct Write {
+    MonoTime began, ended;
+    Duration took() const { return ended - began; }
+  };
+  std::deque<Write> Since(MonoTime since, MonoTime now) const;  // includes the pending one
+
+  Duration hung_after_;
+  std::deque<Write> writes_;  // of the last kWindow, oldest first
+  std::optional<MonoTime> pending_;
+  std::optional<MonoTime> proven_at_;  // when the last successful write began
+};
+
+}  // namespace mainstay::health
+
+#endif  // MAINSTAY_LIB_HEALTH_STORAGE_H_

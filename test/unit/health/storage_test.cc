@@ -1,0 +1,59 @@
+// When test writes show a slow storage, and when that explains a silent database.
+#include "lib/health/storage.h"
+
+#include <gtest/gtest.h>
+
+namespace mainstay::health {
+namespace {
+
+class TestWrites : public ::testing::Test {
+ protected:
+  using ms = std::chrono::milliseconds;
+  void Write(Duration took, bool ok = true) {
+    storage_.Begin(now_);
+    now_ += took;
+    storage_.End(now_, took, ok);
+    now_ += ms(1000);
+  }
+  MonoTime now_ = MonoTime::FromNanos(1'000'000'000'000);
+  Storage storage_{ms(5000)};
+};
+
+TEST_F(TestWrites, AHiccupIsNoSlowStorageButThrottlingIs) {
+  Write(ms(2000));
+  for (int i = 0; i < 40; ++i) {
+    EXPECT_FALSE(storage_.IsSlow(now_));
+    Write(ms(20));
+  }
+  for (int i = 0; i < 15; ++i) Write(ms(400));
+  EXPECT_TRUE(storage_.IsSlow(now_));
+  EXPECT_EQ(storage_.Report(now_).longest, ms(400));
+  EXPECT_FALSE(storage_.IsSlow(now_ + Storage::kWindow));
+}
+
+TEST_F(TestWrites, AWriteCountsBeforeItEnds) {
+  storage_.Begin(now_);
+  EXPECT_FALSE(storage_.Stall(now_ + ms(500), ms(5000)).has_value());
+  const election::StorageStall stall =
+      storage_.Stall(now_ + ms(6000), ms(7000)).value_or(election::StorageStall{});
+  EXPECT_EQ(stall.since, now_);
+  EXPECT_EQ(stall.longest, ms(6000));
+  EXPECT_TRUE(storage_.IsSlow(now_ + ms(6000)));
+}
+
+TEST_F(TestWrites, ASlowWriteExplainsNeitherALaterSilenceNorAnEndlessOne) {
+  Write(ms(1500));
+  EXPECT_TRUE(storage_.Stall(now_, ms(5000)).has_value());
+  EXPECT_FALSE(storage_.Stall(now_ + ms(5000), ms(5000)).has_value());
+  EXPECT_FALSE(storage_.Stall(now_, ms(60'000)).has_value());
+}
+
+TEST_F(TestWrites, AFailedWriteIsNoProofOfAQuickStorage) {
+  Write(ms(1), /*ok=*/false);
+  EXPECT_EQ(storage_.Report(now_).age, Duration::max());
+  Write(ms(1));
+  EXPECT_EQ(storage_.Report(now_).age, ms(1001));
+}
+
+}  // namespace
+}  // namespace mainstay::health
