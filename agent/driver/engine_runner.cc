@@ -189,6 +189,9 @@ void EngineRunner::Dispatch() {
     Duration bound = options_.deadlines.Of(job.op.op);
     // A standby that does not run is started first.
     if (job.op.op == EngineOp::kFreeze && last_.state != DbState::kRunning) bound = options_.deadlines.reopen;
+    // A promotion that is given up ends in a crash recovery, on the same slow storage.
+    if (job.op.op == EngineOp::kFreeze || job.op.op == EngineOp::kPromote)
+      bound = std::max(bound, storage_->OperationTime());
     // The engine gives up at that limit by itself, unless its thread hangs. The rest is for cleaning up.
     if (job.op.op == EngineOp::kUpgrade) bound = engine_->LastRehearsal().limit + std::chrono::minutes(1);
     job.deadline = loop_->Now() + bound;
@@ -258,6 +261,7 @@ void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
       break;
     case Kind::kOp:
       if (!job.superseded && !job.answered) FinishedOp(job, std::move(outcome.done));
+      if (job.op.op == EngineOp::kFreeze && loop_->Now() >= job.deadline) storage_->Suspect();
       probe_due_ = !stopped_;
       break;
     case Kind::kTask:

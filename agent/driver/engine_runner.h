@@ -5,8 +5,9 @@
 //   retry, waits for an administrator's task.
 // - Kill does not queue: if the worker is busy or hung, the request goes directly to the shim.
 // - A probe runs every `probe_interval`, after each operation, and on ProbeNow.
-// - Each kind of operation has a deadline, extended while it makes progress (Engine::Progress). A job that
-//   overruns it is reported as failed and the worker counts as stuck.
+// - Each kind of operation has a deadline, extended while it makes progress (Engine::Progress). A freeze
+//   and a promotion get more time on a slow storage. A job that overruns its deadline is reported as failed,
+//   and the worker counts as stuck.
 // - The agent's own slowness says nothing about the database. While the worker writes files or is stuck,
 //   pulses on another thread stand in for the probes (Engine::Pulse). Until they find the database hung, an
 //   operation that writes files may overrun its deadline, by up to a minute.

@@ -37,11 +37,12 @@ class StorageWatch {
   void Stop();
   void SetThresholds(const health::Thresholds& thresholds);
 
-  void Suspect();  // a probe was slow or failed
+  void Suspect();  // a probe or a freeze was slow or failed
   void OnPeer(const election::PeerReport& report);
 
   std::optional<election::StorageStall> Stall(Duration silence) const;
   std::optional<election::StorageReport> Report() const;
+  Duration OperationTime() const { return storage_.OperationTime(loop_->Now()); }
   std::string Warning() const;  // "": the storage is not slow
 
  private:

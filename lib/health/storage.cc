@@ -1,6 +1,7 @@
 #include "lib/health/storage.h"
 
 #include <algorithm>
+#include <array>
 
 namespace mainstay::health {
 namespace {
@@ -55,6 +56,19 @@ bool Storage::IsSlow(MonoTime now) const {
   for (const Write& write : Since(now - kWindow, now))
     if (write.took() >= kNoticeable) total += write.took();
   return total >= kSlowTotal;
+}
+
+// By the median of the last three writes, which a hiccup does not move. A promotion of PostgreSQL copies a WAL
+// segment, which takes some hundred operations of a volume.
+Duration Storage::OperationTime(MonoTime now) const {
+  constexpr int kWritesPerOperation = 200;
+  constexpr Duration kLongestOperation = std::chrono::minutes(2);
+  const std::deque<Write> writes = Since(now - kWindow, now);
+  if (writes.size() < 3) return {};
+  std::array<Duration, 3> last{};
+  std::transform(writes.end() - 3, writes.end(), last.begin(), [](const Write& w) { return w.took(); });
+  std::sort(last.begin(), last.end());
+  return last[1] < kNoticeable ? Duration() : std::min(last[1] * kWritesPerOperation, kLongestOperation);
 }
 
 }  // namespace mainstay::health

@@ -33,6 +33,8 @@ class Storage {
   election::StorageReport Report(MonoTime now) const;  // for the other members
   // Whether clients notice. A single hiccup does not count, unless it lasts for seconds.
   bool IsSlow(MonoTime now) const;
+  // The least time to allow for an operation that writes much, such as a promotion. 0 on a quick storage.
+  Duration OperationTime(MonoTime now) const;
 
  private:
   struct Write {

@@ -81,6 +81,26 @@ TEST_P(SlowStorage, ASlowVolumeDoesNotExcuseAStuckServerForEver) {
   EXPECT_TRUE(c_.WaitPrimary(seconds(10), first_).has_value()) << c_.Dump();
 }
 
+TEST_P(SlowStorage, APromotionOnASlowVolumeIsNotGivenUp) {
+  for (const Name& name : c_.names()) c_.node(name).storage_worker->set_latency(milliseconds(400));
+  c_.loop().RunFor(seconds(15));
+  c_.KillNode(first_);
+  Name next;
+  ASSERT_TRUE(c_.loop().RunUntilTrue(seconds(30), [&] {
+    for (const Name& name : standbys_) {
+      const election::EngineRequest& op = c_.driver(name).state().engine;
+      if (op.id != 0 && op.op == election::EngineOp::kPromote) next = name;
+    }
+    return !next.empty();
+  }));
+  c_.node(next).engine_worker->Hang(true);
+  c_.loop().RunFor(seconds(30));
+  c_.node(next).engine_worker->Hang(false);
+  c_.loop().RunFor(seconds(1));
+  EXPECT_EQ(c_.Primary(), next) << c_.Dump();
+  EXPECT_EQ(c_.node(next).fence->kills(), 0);
+}
+
 TEST_P(SlowStorage, APrimaryThatAnswersOutlastsItsAgentsDiskWork) {
   c_.node(first_).engine_worker->Hang(true);
   c_.Load(seconds(20));

@@ -31,6 +31,15 @@ TEST_F(TestWrites, AHiccupIsNoSlowStorageButThrottlingIs) {
   EXPECT_FALSE(storage_.IsSlow(now_ + Storage::kWindow));
 }
 
+TEST_F(TestWrites, OperationsGetMoreTimeOnlyWhileMostWritesAreSlow) {
+  for (const int took : {5, 5, 3000}) Write(ms(took));
+  EXPECT_EQ(storage_.OperationTime(now_), Duration());
+  Write(ms(300));
+  EXPECT_EQ(storage_.OperationTime(now_), std::chrono::minutes(1));
+  Write(ms(3000));
+  EXPECT_EQ(storage_.OperationTime(now_), std::chrono::minutes(2));
+}
+
 TEST_F(TestWrites, AWriteCountsBeforeItEnds) {
   storage_.Begin(now_);
   EXPECT_FALSE(storage_.Stall(now_ + ms(500), ms(5000)).has_value());
