@@ -140,10 +140,13 @@ TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnsw
                                     MonoTime now, TakeoverDecision take) {
   if (!ComparesLogs(s)) return take;
   const Record& r = *s.view;
-  const bool lacks_end = LacksFinalPosition(s, s.frozen_at);
-  if (lacks_end && !Frozen(AnswerOf(all, r.release.from)) &&
-      now < s.seen_at + LeaseWait(s) * kMostLeasesToWait) {
-    const bool asked = !over && AnswerOf(all, r.release.from) == nullptr;
+  const FreezeAnswered* stopped = AnswerOf(all, r.release.from);
+  // In-memory data that were loaded from files know only a lower bound of their position, so even the files that
+  // the primary saved at its stop may fall short of the final position.
+  const bool best_files = s.memory.rolled_back && Frozen(stopped) && stopped->position.offset != 0;
+  const bool lacks_end = LacksFinalPosition(s, s.frozen_at) && !best_files;
+  if (lacks_end && !Frozen(stopped) && now < s.seen_at + LeaseWait(s) * kMostLeasesToWait) {
+    const bool asked = !over && stopped == nullptr;
     return {asked ? TakeoverDecision::kWait : TakeoverDecision::kBlocked, "",
             "waiting up to " + Seconds(LeaseWait(s) * kMostLeasesToWait) + " for " + r.release.from +
                 ", which stopped at log position " + std::to_string(r.release.final.offset) +
@@ -169,8 +172,11 @@ bool PrimaryMustHaveLocalLog(const State& s) {
   const auto next = std::find_if(r.history.begin(), r.history.end(),
                                  [&](const HistoryEntry& term) { return term.epoch > lineage; });
   if (next == r.history.begin() || lineage < r.site.since) return false;
-  if (next != r.history.end() && next->holder != std::prev(next)->holder) return false;
-  return std::all_of(next, r.history.end(), [](const HistoryEntry& term) { return term.reason == kTakeRow; });
+  // A standby may stream in a term before it notes that, so each later term must be this primary's too.
+  return std::prev(next)->holder == r.holder_name &&
+         std::all_of(next, r.history.end(), [&](const HistoryEntry& term) {
+           return term.holder == r.holder_name && term.reason == kTakeRow;
+         });
 }
 
 }  // namespace mainstay::election

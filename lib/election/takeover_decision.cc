@@ -208,8 +208,9 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
     return WaitFor(*member, all);
   // Ignore members that repeatedly failed to open their database, if another member can take over.
   const auto opens = [&](const FreezeAnswered* a) { return FailedOpenings(s, a->from) < kMostOpenings; };
-  const bool another = std::any_of(counted.begin(), counted.end(),
-                                   [&](const auto* a) { return opens(a) && !NoFailover(s, a->from); });
+  const bool another = std::any_of(counted.begin(), counted.end(), [&](const auto* a) {
+    return opens(a) && !NoFailover(s, a->from) && OnLineage(s, a->position);
+  });
   if (!SyncMode(s) && !s.set->volatile_data && another)
     counted.erase(std::remove_if(counted.begin(), counted.end(), std::not_fn(opens)), counted.end());
   // In-memory data of the last term may be gone everywhere (the primary died before any replica followed it).

@@ -140,6 +140,7 @@ void World::GoOnOpening(int m, uint32_t gen) {
 void World::OpenDb(int m, Epoch epoch, const SyncConfig& cfg) {
   Database& d = nodes_[m].db;
   CheckPassedOver(m, epoch);
+  nodes_[m].keeps = false;
   d.writable = true;
   d.unopened = d.rolled_back = d.lost_end = d.leads = d.in_recovery = false;
   d.told = 0;

@@ -178,7 +178,7 @@ void World::FollowData(int m) {
   if (l.leads && d.exists && !d.broken && d.system == l.system && d.log.end > l.log.end &&
       logs_.Number(d.log) >= logs_.Number(l.log))
     return EngineFail(m, "it is ahead of the standby leader");
-  if (e.op.keep_diverged && d.exists && !d.broken && d.system == l.system && !part &&
+  if ((e.op.keep_diverged || n.keeps) && d.exists && !d.broken && d.system == l.system && !part &&
       logs_.Number(d.log) <= logs_.Number(l.log)) {
     stats_.kept += std::exchange(n.keeps, true) ? 0 : 1;
     return EngineFail(m, "it has writes that the primary has lost");

@@ -63,11 +63,12 @@ void World::CheckTakeover(int m, std::string_view row) {
     return;
   }
   if (forced_until_ >= now_ || restored_ > 0 || r.site.following || election::HasFormerData(s)) return;
-  // In-memory data may be gone again since their freeze.
+  // In-memory data may be gone again since their freeze, and after a restart their position is only a lower bound.
   if (r.release.complete && plan_.volatile_data == 0 && !logs_.Contains(n.db.log, final_) &&
       !r.cluster_id.empty())
     return Fail("opens_behind", n.name + " takes over without the end of the log of " + r.release.from);
-  if (r.release.complete && s.frozen_at.offset < r.release.final.offset && !r.cluster_id.empty())
+  if (r.release.complete && !s.memory.rolled_back && s.frozen_at.offset < r.release.final.offset &&
+      !r.cluster_id.empty())
     return Fail("opens_behind", n.name + " takes over with less than the lock's final position");
   for (const election::FreezeAnswered& a : s.attempt.answers) {
     for (const Log& head : heads_) {

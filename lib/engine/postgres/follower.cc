@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
@@ -101,8 +102,12 @@ void Follower::CountLost(const election::Name& leader, const Position& at, const
 absl::Status Follower::GiveUpWal(const Target& target, const PrimaryInfo& facts, const Position& at,
                                  const Ancestry& ancestry) {
   const bool restored = LeftByRestore(facts.lineage, at.timeline);
+  // The election stops asking after the next change of the primary, so note for which data it has asked.
+  const std::string note = dir_.In("mainstay.kept"), end = absl::StrCat(at.timeline, " ", at.offset, "\n");
+  const bool noted = ReadFile(note, 2 * end.size()).value_or("") == end;
   // A later timeline than the primary's comes from a promotion by hand, whose writes Mainstay never promised.
-  if (target.keep_diverged && !ancestry.harmless && !restored && at.timeline <= facts.lineage.current) {
+  if ((target.keep_diverged || noted) && !ancestry.harmless && !restored &&
+      at.timeline <= facts.lineage.current) {
     const std::string text = absl::StrCat(
         "this member has writes that the primary ", target.member.name, " has lost (", ancestry.why,
         "), as when a primary's volume comes back as an older snapshot. They exist nowhere else, so this "
@@ -110,6 +115,7 @@ absl::Status Follower::GiveUpWal(const Target& target, const PrimaryInfo& facts,
         "keeps them and does not follow. Copy what you need from its database, then run `mainstay reinit ",
         options_.member, "`");
     board_.Set(problem::kHasLostWrites, text);
+    if (!noted) MAINSTAY_RETURN_IF_ERROR(AtomicWriteFile(note, end, {.mode = 0600}));
     return absl::FailedPreconditionError(
         absl::StrCat("these data are kept, because ", target.member.name, " has lost writes that they have"));
   }

@@ -153,8 +153,8 @@ TEST(KnownLogs, AReplicaKeepsWhatItsOwnPrimaryHasLost) {
   const HistoryEntry streamed{4, "a", kTakeRow, 0};
   EXPECT_TRUE(Keeps(kGuarded, {streamed}));
   EXPECT_TRUE(Keeps(kGuarded, {streamed, {5, "a", kTakeRow, 0}}));
-  EXPECT_TRUE(Keeps(kGuarded, {streamed, {5, "a", kTakeRow, 0}, {6, "c", kTakeRow, 0}}))
-      << "a later switchover";
+  EXPECT_FALSE(Keeps(kGuarded, {streamed, {5, "a", kTakeRow, 0}, {6, "c", kTakeRow, 0}}))
+      << "it may have streamed in term 5";
   EXPECT_FALSE(Keeps(kGuarded, {streamed, {5, "c", kTakeRow, 0}})) << "a failover";
   EXPECT_FALSE(Keeps(kGuarded, {streamed, {5, "a", "restore.term", 0}}));
   EXPECT_FALSE(Keeps(kGuarded, {{5, "a", kTakeRow, 0}})) << "whom it streamed from is not known";
