@@ -119,6 +119,7 @@ class Driver : public FenceSink {
   void Leave();
   // After Leave: whether the handover is complete, or none was needed.
   bool HandedOver() const;
+  MonoTime grace_end() const { return grace_end_; }  // until when the handover may wait for a replica
 
  private:
   void Drain();
@@ -159,6 +160,7 @@ class Driver : public FenceSink {
   void OnPodEnding(const ShimFacts& facts, bool other_shim);
   void ReportPodWaits(const std::vector<election::Name>& whom);
   void EndPod();
+  void UpdateGracePeriod();
   std::vector<election::Name> UnhealthyMembers() const;  // other members that are down or unhealthy
   void ShutDownWhenHandedOver();
   election::PeerReport OwnReport() const;
@@ -198,6 +200,7 @@ class Driver : public FenceSink {
   MonoTime armed_until_;  // last deadline sent; resent when the shim reconnects
   election::Epoch armed_epoch_ = 0;
   std::vector<election::Member> members_;  // as last passed to the engine
+  MonoTime grace_end_;                     // as last passed to the engine
   bool leaving_ = false;                   // the agent is shutting down
   bool pod_ending_ = false;                // the database's container is terminating
   bool pod_waited_ = false;                // for other members, before it began to stop

@@ -39,6 +39,8 @@ void Driver::AnnounceOpening(election::EngineOp op) {
 void Driver::Do(election::EngineRequest& a) {
   journal_.EngineBegun(state_, a);
   if (!state_.set->volatile_data) AnnounceOpening(a.op);
+  // A shutdown's grace period has begun with its request.
+  if (a.op == election::EngineOp::kStop && !state_.shutdown) UpdateGracePeriod();
   const std::string cluster_id = state_.view != nullptr && !state_.view->cluster_id.empty()
                                      ? state_.view->cluster_id
                                      : state_.memory.cluster_id;

@@ -19,6 +19,7 @@ void Driver::OnPodEnding(const ShimFacts& facts, bool other_shim) {
     // Reserve time for the handover before the shim stops the database.
     const Duration handover = options_.settings->handover + std::chrono::seconds(2);
     pod_end_.Begin(facts.stop_at.is_past() ? MonoTime() : facts.stop_at - handover, state_.lead);
+    if (leaving_) UpdateGracePeriod();
   } else if (pod_ending_ && !facts.ending && other_shim) {
     pod_end_.Withdraw();
     pod_ending_ = pod_waited_ = pod_end_reported_ = shut_down_ = false;
@@ -43,6 +44,24 @@ void Driver::EndPod() {
     journal_.Lifecycle("pod.end", audit::Stage::kStarted, next);
   }
   Handle(election::ShutdownAsked{});
+  UpdateGracePeriod();
+}
+
+// A primary that leaves may have the only copy of its last writes, so it waits for a replica as long as it can.
+// In a terminating pod that is until the shim stops the database. A shim that leaves no time is doing so already.
+void Driver::UpdateGracePeriod() {
+  constexpr Duration kToRelease = std::chrono::seconds(1);
+  const MonoTime now = parts_.loop->Now(), stop_at = extras_.shim.stop_at;
+  const election::Settings& set = *options_.settings;
+  if (!state_.shutdown && !state_.memory.fenced) {
+    grace_end_ = MonoTime();
+  } else if (pod_ending_ && stop_at > now + 2 * kToRelease) {
+    grace_end_ = stop_at - kToRelease;
+  } else {
+    const Duration stop_timeout = options_.engine.deadlines.stop - set.fence;
+    grace_end_ = now + set.handover + stop_timeout - kToRelease;
+  }
+  parts_.engine->SetGracePeriod(grace_end_);
 }
 
 std::vector<election::Name> Driver::UnhealthyMembers() const {
@@ -77,6 +96,7 @@ void Driver::ShutDownWhenHandedOver() {
 void Driver::Leave() {
   leaving_ = true;
   Handle(election::ShutdownAsked{});
+  UpdateGracePeriod();
 }
 
 bool Driver::HandedOver() const {

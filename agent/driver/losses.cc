@@ -53,6 +53,7 @@ void Losses::Observe(const election::State& state, MonoTime now, int64_t unix_ms
   }
   term_.acknowledged_alone = r.durability == election::Durability::kAsync;
   term_.handed_over = r.release.released && r.release.complete;
+  term_.comparable = !state.set->volatile_data || !state.memory.rolled_back;
   for (const election::Peer& p : state.peers) {
     // A position counts only if its member reported it as primary of this term.
     if (p.report.name != term_.holder || !p.report.leads || p.report.record_epoch != r.epoch) continue;
@@ -118,9 +119,9 @@ void Losses::Opened(const election::State& state, const election::EngineDone& do
                 .undid_restore = undid_restore});
   }
   if (term.epoch == 0 || (!term.acknowledged_alone && !state.forced_loss)) return;
-  // The promotion itself adds to the log. Positions of data in memory do not outlive a restart.
+  // The promotion itself adds to the log.
   const uint64_t had = term.handed_over && state.frozen ? state.frozen_at.offset : done.offset;
-  if (term.handed_over && (had >= term.reported || state.set->volatile_data)) return;
+  if (term.handed_over && (had >= term.reported || !term.comparable)) return;
   rpc::LossView out;
   out.found = "takeover";
   out.unix_ms = unix_ms;

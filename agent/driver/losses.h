@@ -42,6 +42,7 @@ class Losses {
     election::Name holder;
     bool acknowledged_alone = false;  // durability async
     bool handed_over = false;         // its log's end is known
+    bool comparable = true;           // positions of data in memory do not outlive a restart
     bool all_lost = false;            // already reported, with all other data
     uint64_t reported = 0;            // the furthest position that its holder reported
     int64_t heard_ms = 0;             // when its stream was last heard here

@@ -301,7 +301,7 @@ void Sidecar::AwaitHandover(MonoTime until) {
   if (driver_->HandedOver()) {
     // Leave time to notify the other members that the lock is free.
     loop_.At(loop_.Now() + milliseconds(was_leading_ ? 200 : 0), [this] { Exit(kExitStopped); });
-  } else if (loop_.Now() >= until) {
+  } else if (loop_.Now() >= std::max(until, driver_->grace_end() + seconds(3))) {
     Log(mainstay::LogLevel::kError, "agent",
         "the handover timed out: exiting anyway; the shim stops the database at its deadline");
     Exit(kExitHandoverLate);

@@ -233,6 +233,11 @@ class Engine {
   // thread; does not block.
   virtual void Members(const std::vector<election::Member>& members) { static_cast<void>(members); }
 
+  // The member is leaving with its data. While no replica has its last write, a primary's Stop waits for one
+  // until `end`, beyond its own deadline (see Progress). The distant past: the member stays. Any thread; does
+  // not block, and also affects a Stop that is running.
+  virtual void SetGracePeriod(MonoTime /*end*/) {}
+
   virtual void Cancel() = 0;
   // A counter that rises while the running operation makes progress. Such an operation may exceed its
   // deadline; it gives up once it has stalled for its whole original timeout. Any thread; does not block.

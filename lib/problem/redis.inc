@@ -80,6 +80,9 @@ MAINSTAY_PROBLEM(kRedisUnknownData, "redis.unknown-data", kDatabase, kWarning, k
 MAINSTAY_PROBLEM(kRedisOldFiles, "redis.old-files", kDatabase, kWarning, kLasting,
     "A restore or a repair has left files or a note",
     "Check the data, then delete the folder that is named.")
+MAINSTAY_PROBLEM(kRedisUnreplicated, "redis.unreplicated-writes", kDatabase, kWarning, kLasting,
+    "A former primary has kept acknowledged writes that the cluster lacks",
+    "Copy what you need from the snapshot that is named, then delete its folder.")
 MAINSTAY_PROBLEM(kSentinelLoad, "redis.sentinel-clients", kOther, kWarning, kLasting,
     "The Sentinel port is short of connections",
     "Raise its limit of clients, or the agent's limit of open files.")

@@ -7,6 +7,7 @@ import time
 
 import psycopg2
 
+import procs
 from base import BOUND, ClusterCase, main
 from procs import now_ns
 from workload import Late
@@ -197,6 +198,33 @@ class Async(ClusterCase):
         self.c.standbys_have(self.c.wait_ready(BOUND, self.c.members), BOUND)
         self.assertEqual([m.sql("SELECT id FROM mainstay_rows") for m in self.c.members], [[(1,)]] * 3)
         self.c.wait("the loss is reported", lambda: "\nLost" in old.ctl("status", check=False).stdout, BOUND)
+
+
+class AsyncShutdown(ClusterCase):
+    OPTIONS = Async.OPTIONS
+
+    @classmethod
+    def make(cls):
+        cls.cluster = cls.CLUSTER(**cls.OPTIONS)
+        cls.cluster.overrides.update({"election/handover": "10m", "postgresql/stop_timeout": "2s"})
+        cls.cluster.start()
+        cls.cluster.prepare()
+        cls.cluster.wait_ready(120)
+
+    def test_a_shutdown_waits_for_one_of_its_slow_standbys(self):
+        old = self.c.primary()
+        slow, stalled = (m.process("walreceiver") for m in self.c.members if m is not old)
+        for pid in (slow, stalled):
+            os.kill(pid, signal.SIGSTOP)
+        try:
+            old.sql("CREATE TABLE late AS SELECT repeat('x', 1000) FROM generate_series(1, 30000)", timeout=BOUND)  # more than the sockets hold
+            old.agent.signal(signal.SIGTERM)
+            time.sleep(8)  # the fault itself: longer than stop_timeout and the lease
+            os.kill(slow, signal.SIGCONT)
+            self.c.wait("the agent has ended", lambda: not old.agent.running(), BOUND)
+        finally:
+            procs.send([slow, stalled], signal.SIGCONT)
+        self.assertEqual(self.c.wait_primary(BOUND, other_than=old).sql("SELECT count(*) FROM late"), [(30000,)])
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ from procs import now_ns
 from redis_case import RedisCase
 from redis_harness import REDIS_BIN, RedisCluster, RedisMember
 
-# (command, after it): of the old primary in a switchover, as lifecycle.cc does them.
+# (command, after it): of the old primary in a switchover, as handover.cc does them.
 GIVING_UP = (("CLIENT UNPAUSE", False), ("CLIENT PAUSE", False), ("CLIENT PAUSE", True), ("CLIENT KILL TYPE NORMAL", False), ("CLIENT KILL TYPE PUBSUB", True),
              ("REPLICAOF 127.0.0.1", False), ("REPLICAOF 127.0.0.1", True), ("CONFIG SET REPLICA-SERVE-STALE-DATA NO", False))
 # Of who takes over, as promote.cc does them.

@@ -117,7 +117,8 @@ class PostgresEngine : public Engine {
     upgrader_.background().SetMembers(members);
   }
   void Cancel() override;
-  uint64_t Progress() const override { return board_.progress(); }
+  void SetGracePeriod(MonoTime end) override { grace_.Set(end); }
+  uint64_t Progress() const override { return board_.progress() + grace_.polls(); }
 
  private:
   absl::Status FollowTarget(Target target, MonoTime deadline);
@@ -267,6 +268,7 @@ class PostgresEngine : public Engine {
   PulseSession pulse_;
   ClientProbe clients_;
   OutageHandover handover_;
+  GracePeriod grace_;
   ProgressCheck progress_;
 
   uint32_t accepted_starts_ = 0;  // the last start that accepted a connection

@@ -96,7 +96,8 @@ absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   const absl::StatusOr<Position> drained =
       conf_.role().leads_standbys() ? source_.Drain(std::min(deadline, BootClock().Now() + seconds(3)))
                                     : absl::UnavailableError("no standby leader");
-  const absl::Status status = postmaster_.StopClean(deadline);
+  const absl::Status status =
+      postmaster_.StopClean(deadline, conf_.role().primary ? &grace_ : nullptr, wal_.last_offset());
   board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(status);
   if (drained.ok() && drained->in_recovery) return LogEnd{drained->offset, drained->timeline, true};

@@ -261,14 +261,41 @@ bool Postmaster::WaitsOnlyForArchiver(MonoTime deadline) {
     const auto peer = std::find_if(peers_.members.begin(), peers_.members.end(),
                                    [&](const election::Member& m) { return m.name == standby.name; });
     if (!standby.streaming || peer == peers_.members.end()) return true;
-    const auto session = leader_.Connect(*peer, soon);
-    if (!session.ok()) return false;
-    const auto rows = (*session)->Query("SELECT pg_catalog.pg_last_wal_receive_lsn()", {}, soon);
-    return rows.ok() && rows->lsn(0, 0) >= control->CleanEnd();
+    return ReceivedBy(*peer, soon) >= control->CleanEnd();
   });
 }
 
-absl::Status Postmaster::StopClean(MonoTime deadline) {
+uint64_t Postmaster::ReceivedBy(const election::Member& standby, MonoTime deadline) {
+  const auto session = leader_.Connect(standby, deadline);
+  if (!session.ok()) return 0;
+  const auto rows = (*session)->Query("SELECT pg_catalog.pg_last_wal_receive_lsn()", {}, deadline);
+  return rows.ok() ? rows->lsn(0, 0) : 0;
+}
+
+// The shutdown ends when all standbys have the WAL, and a kill takes from them what they still lack. One standby
+// that may become primary is enough. A WAL sender that cannot send holds up the shutdown checkpoint, so the end
+// of the WAL may be unknown: a standby then counts once it is past `written` and gets no more.
+// DeadlineExceeded: the server still runs.
+absl::Status Postmaster::AwaitSuccessor(GracePeriod* grace, uint64_t written) {
+  std::vector<election::Member> successors = peers_.members;
+  std::erase_if(successors, [this](const election::Member& m) {
+    return m.no_failover || std::none_of(peers_.standbys.begin(), peers_.standbys.end(),
+                                         [&](const election::Standby& s) { return s.name == m.name; });
+  });
+  absl::Status stopped = absl::DeadlineExceededError("no standby has all of the WAL");
+  for (uint64_t before = 0; absl::IsDeadlineExceeded(stopped) && !successors.empty() && grace->Lasts();) {
+    const auto control = binaries_.ReadControlData(BootClock().Now() + seconds(1));
+    if (control.ok() && control->clean_primary()) written = control->CleanEnd();
+    uint64_t best = 0;
+    for (const election::Member& m : successors)
+      best = std::max(best, ReceivedBy(m, std::min(grace->end(), BootClock().Now() + seconds(1))));
+    if (best >= written && best == std::exchange(before, best)) break;
+    stopped = shim_.Stop(BootClock().Now() + milliseconds(500)).status();
+  }
+  return stopped;
+}
+
+absl::Status Postmaster::StopClean(MonoTime deadline, GracePeriod* grace, uint64_t written) {
   slots_.CutOffConsumers(deadline);
   drop_sessions_();
   const MonoTime clean_until =
@@ -280,6 +307,8 @@ absl::Status Postmaster::StopClean(MonoTime deadline) {
     if (archives = WaitsOnlyForArchiver(until); archives) break;
     stopped = shim_.Stop(std::min(until, BootClock().Now() + milliseconds(300))).status();
   }
+  if (absl::IsDeadlineExceeded(stopped) && !archives && grace != nullptr)
+    stopped = AwaitSuccessor(grace, written);
   if (stopped.ok() || absl::IsCancelled(stopped)) return stopped;
   Log(LogLevel::kWarn, "postgres",
       archives ? "shut down, but archive_command does not end: killing it"

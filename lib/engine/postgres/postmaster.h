@@ -14,6 +14,7 @@
 #include "lib/base/time.h"
 #include "lib/election/record.h"
 #include "lib/engine/common/canceller.h"
+#include "lib/engine/common/grace_period.h"
 #include "lib/engine/postgres/binaries.h"
 #include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/conf/settings_guard.h"
@@ -60,7 +61,9 @@ class Postmaster {
   absl::Status CloseIfLockedOut();  // has its own timeouts, since that of a freeze is too short
   bool LockedOut() const { return locked_out_; }
 
-  absl::Status StopClean(MonoTime deadline);  // fast shutdown, then kill
+  // A fast shutdown, then a kill. Within `grace`, the kill waits for a standby to have the WAL, which is known to
+  // reach `written`.
+  absl::Status StopClean(MonoTime deadline, GracePeriod* grace = nullptr, uint64_t written = 0);
   absl::Status StopIfRunning(MonoTime deadline);
   // Waits for any sign of life, and stops a server that gives none within hung_standby_timeout.
   absl::Status StopIfHung(MonoTime deadline);
@@ -75,6 +78,8 @@ class Postmaster {
   absl::Status RaiseWalLevel(MonoTime deadline);
   // True if the shutdown is only waiting for the archiver.
   bool WaitsOnlyForArchiver(MonoTime deadline);
+  uint64_t ReceivedBy(const election::Member& standby, MonoTime deadline);  // 0: unknown
+  absl::Status AwaitSuccessor(GracePeriod* grace, uint64_t written);
   void AskToQuit(MonoTime deadline);
 
   const Options& options_;

@@ -40,6 +40,10 @@ class DataDir {
   absl::Status PutDamagedBack();  // damaged() must have a value
   absl::Status PutPriorAside();
 
+  // The snapshot with the writes of this member's last term that the new primary lacks (prior_data.cc).
+  bool HasUnreplicated() const;
+  absl::Status KeepUnreplicated();  // takes the present dump.rdb
+
   // The restored files take the place of the present ones (restore.cc).
   std::string PathOf(const std::string& entry) const { return options_.data_dir + "/" + entry; }
   bool Swapping() const;

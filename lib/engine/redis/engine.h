@@ -9,7 +9,8 @@
 // open it, under an armed fence, and only the process whose data the election compared. Replicas log in as
 // the user of the epoch that they follow, which exists only on the primary of that epoch (names.h).
 //
-// Thread rules: as engine.h: one thread, except Cancel, Pulse, LastDetails, Members and Configure.
+// Thread rules: as engine.h: one thread, except Cancel, Pulse, LastDetails, Members, SetGracePeriod and
+// Configure.
 #ifndef MAINSTAY_LIB_ENGINE_REDIS_ENGINE_H_
 #define MAINSTAY_LIB_ENGINE_REDIS_ENGINE_H_
 
@@ -20,6 +21,7 @@
 
 #include "lib/base/file.h"
 #include "lib/engine/common/fence_guard.h"
+#include "lib/engine/common/grace_period.h"
 #include "lib/engine/common/shim_status.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/redis/probe.h"
@@ -65,7 +67,9 @@ class RedisEngine : public Engine {
   absl::Status AskSource(const election::EngineRequest& op, election::SourceFindings* findings,
                          MonoTime deadline) override;
   void Members(const std::vector<election::Member>& members) override { board_.SetMembers(members); }
+  void SetGracePeriod(MonoTime end) override { grace_.Set(end); }
   void Cancel() override;
+  uint64_t Progress() const override { return grace_.polls(); }
 
  private:
   explicit RedisEngine(Options options);
@@ -78,7 +82,18 @@ class RedisEngine : public Engine {
   absl::Status PrepareFiles(bool with_users, bool for_replay);
   absl::Status EnsureStarted(MonoTime deadline);
   absl::Status CloseToClients(MonoTime deadline);
+
+  // handover.cc
+  struct WritePause {
+    uint64_t end = 0;  // the position after the last write
+    MonoTime until;    // no write runs before this time
+  };
+  absl::StatusOr<ReplicationFacts> PauseWrites(WritePause* pause, MonoTime deadline);
+  absl::StatusOr<bool> ProtectSoleCopy(uint64_t end);
+  absl::Status AwaitSuccessor(WritePause* pause);
   absl::StatusOr<LogEnd> HandOver(MonoTime deadline);
+  absl::Status SaveSnapshot(MonoTime deadline);
+  absl::Status KeepUnreplicated(const Target& target, const absl::StatusOr<Info>& theirs, MonoTime deadline);
 
   // promote.cc
   absl::StatusOr<Info> OpenForWrites(election::Epoch epoch, bool failing_over, MonoTime deadline);
@@ -109,6 +124,7 @@ class RedisEngine : public Engine {
   const Options options_;
   std::optional<FileLock> lock_;
   Canceller canceller_;
+  GracePeriod grace_;
   shim::Client shim_;
   ShimStatus shim_status_;
   FenceGuard fence_guard_;

@@ -104,6 +104,7 @@ absl::Status RedisEngine::Resync(const Target& target, const Info& info, bool ha
         target.name,
         " runs a script and takes no replica (BUSY): wait for its end, or run SCRIPT KILL there"));
   }
+  if (had_data) MAINSTAY_RETURN_IF_ERROR(KeepUnreplicated(target, theirs, deadline));
   if (theirs.ok()) losses_.Count(target, info, *theirs, had_data);
   MAINSTAY_RETURN_IF_ERROR(Attach(target, deadline));
   DataWork work{

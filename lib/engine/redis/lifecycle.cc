@@ -1,4 +1,4 @@
-// Start, stop, switchover (clients are paused), reload, restart and reinit of a Redis server.
+// Start, stop, reload, restart and reinit of a Redis server.
 #include <algorithm>
 #include <set>
 
@@ -18,8 +18,6 @@ using std::chrono::seconds;
 namespace {
 
 constexpr int kStarts = 8;
-constexpr Duration kPause = seconds(3);                 // longest pause of writes in a handover
-constexpr Duration kReplicasWait = milliseconds(1500);  // for the replicas to catch up
 
 }  // namespace
 
@@ -138,58 +136,6 @@ absl::Status RedisEngine::CloseToClients(MonoTime deadline) {
   return absl::OkStatus();
 }
 
-absl::Status RedisEngine::Checkpoint(MonoTime deadline) {
-  BeginOperation();
-  // Redis needs no checkpoint. Use the time to connect to the replicas, whose offsets the handover reads.
-  const absl::StatusOr<Info> info = server_.FetchInfo(deadline, "replication");
-  if (RedisCode(info.status()) == "BUSY")
-    return absl::FailedPreconditionError(
-        "a script runs on the server: wait until it has ended, or end it with SCRIPT KILL (a function with "
-        "FUNCTION KILL)");
-  if (!info.ok()) return info.status();
-  peers_.DialReplicas(info->replication.value_or(ReplicationFacts{}), deadline);
-  return absl::OkStatus();
-}
-
-// Pauses writes, waits for the replicas to catch up, then demotes this server to a replica without a primary.
-// From then on its final position is known. At no step do two servers accept writes.
-absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
-  absl::Status shut = peers_.HasReplicas() ? ports_.Prepare(deadline) : absl::OkStatus();
-  const Duration settle = ports_.closed() ? clients_.SettleTime(deadline) : Duration::zero();
-  const std::string pause = absl::StrCat(std::chrono::duration_cast<milliseconds>(kPause).count());
-  MAINSTAY_ASSIGN_OR_RETURN(
-      const std::vector<Reply> replies,
-      server_.Pipeline({{"CLIENT", "UNPAUSE"}, {"CLIENT", "PAUSE", pause, "WRITE"}, {"INFO", "replication"}},
-                       deadline));
-  for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info paused, ParseInfo(replies[2].text));
-  const uint64_t end = ToPosition(paused.replication.value_or(ReplicationFacts{}).offset);
-  const MonoTime until = std::min(deadline, BootClock().Now() + kReplicasWait);
-  const absl::Status all = peers_.AwaitReplicas(end, until);
-  if (!all.ok()) Log(LogLevel::kWarn, "redis", "not every replica has caught up", {{"error", all}});
-  if (settle > Duration::zero()) MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(settle, deadline));
-  // Before the demotion, which would answer the paused writes with an error. Their clients send them again.
-  shut.Update(ports_.Close(deadline));
-  if (shut.ok() && ports_.closed()) shut = clients_.CutAll(deadline);
-  if (!shut.ok())
-    Log(LogLevel::kWarn, "redis", "clients may get READONLY in this switchover", {{"error", shut}});
-  MAINSTAY_RETURN_IF_ERROR(link_.Detach(deadline));
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
-  if (!info.replication.has_value() || info.replication->role != Role::kReplica)
-    return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
-  const uint64_t last = ToPosition(info.replication->offset);
-  prober_.OnHandover();
-  losses_.OnHandover(all.ok());
-  position_.OnClosed(last, all.ok() && peers_.HasWitness(last));
-  // The server accepts no more writes; the rest is cleanup.
-  MAINSTAY_RETURN_IF_ERROR(server_.Disarm(data_.epoch, deadline));
-  const absl::Status tidied = CloseToClients(deadline);
-  if (!tidied.ok())
-    Log(LogLevel::kWarn, "redis", "clients may still be connected to the old primary", {{"error", tidied}});
-  peers_.HangUp();
-  return LogEnd{last, 0, true};
-}
-
 absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   BeginOperation();
   MAINSTAY_RETURN_IF_ERROR(LoadData(deadline));
@@ -207,6 +153,7 @@ absl::StatusOr<LogEnd> RedisEngine::Stop(MonoTime deadline) {
   if (primary || (info.ok() && users_.LeadsStandbys())) {
     absl::StatusOr<LogEnd> end = primary ? HandOver(soon) : HandOverStandbys(soon);
     if (end.ok() || absl::IsCancelled(end.status())) return end;
+    deadline += std::max(BootClock().Now() - soon, Duration::zero());  // it has waited for a replica
     Log(LogLevel::kWarn, "redis", "no clean handover: ending the process", {{"error", end.status()}});
   }
   // Stop the process too: `mainstay fence` requires that it is gone.
@@ -266,7 +213,9 @@ absl::Status RedisEngine::Restart(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(Start(deadline));
   const std::optional<Target> target = link_.Leader();
   if (!target.has_value()) return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(peers_.AwaitPrimary(*target, deadline));
+  absl::StatusOr<Info> theirs;
+  MAINSTAY_RETURN_IF_ERROR(peers_.AwaitPrimary(*target, deadline, &theirs));
+  MAINSTAY_RETURN_IF_ERROR(KeepUnreplicated(*target, theirs, deadline));
   MAINSTAY_RETURN_IF_ERROR(Attach(*target, deadline));
   return link_.AwaitSync(*target, true, deadline);
 }

@@ -151,6 +151,49 @@ void PeerServers::DialReplicas(const ReplicationFacts& facts, MonoTime deadline)
   }
 }
 
+std::vector<election::Member> PeerServers::Successors() const {
+  std::vector<election::Member> members = board_.Members();
+  std::erase_if(members, [this](const auto& m) { return m.name == options_.member || m.no_failover; });
+  return members;
+}
+
+// Notes how far the replica at "host:port" is. Returns whether it may become primary.
+bool PeerServers::NoteOffset(const std::string& address, int64_t offset) {
+  OnAcknowledged(ToPosition(offset));
+  const std::vector<election::Member> members = Successors();
+  const bool successor = std::any_of(members.begin(), members.end(), [&](const election::Member& m) {
+    const std::optional<HostPort> at = ParseHostPort(m.db_address);
+    return at.has_value() && absl::StrCat(at->host, ":", at->port) == address;
+  });
+  if (successor) successor_has_ = std::max(successor_has_, ToPosition(offset));
+  return successor;
+}
+
+// The kernel accepts a connection for a server that is too busy to answer, so this sends nothing.
+bool PeerServers::Listens(const election::Member& member) const {
+  const std::optional<HostPort> at = ParseHostPort(member.db_address);
+  if (!at.has_value()) return false;
+  const auto accepts = [&](uint16_t port) {
+    Connection session(&canceller_);
+    return port != 0 &&
+           session.Connect({.host = at->host, .port = port}, BootClock().Now() + milliseconds(300)).ok();
+  };
+  return accepts(at->port) || accepts(member.db_tls_port);
+}
+
+// The primary drops a replica that is busy for longer than its output buffer or repl-timeout allow.
+bool PeerServers::ExpectsSuccessor(const ReplicationFacts& facts) {
+  bool connected = false;
+  for (const ReplicaFacts& r : facts.replicas)
+    connected = NoteOffset(absl::StrCat(r.ip, ":", r.port), r.online() ? r.offset : -1) || connected;
+  if (connected || BootClock().Now() < listened_until_) return true;
+  const std::vector<election::Member> members = Successors();
+  if (std::none_of(members.begin(), members.end(), [this](const auto& m) { return Listens(m); }))
+    return false;
+  listened_until_ = BootClock().Now() + seconds(1);
+  return true;
+}
+
 // Waits until every streaming replica has reached `offset`. Replicas are queried directly, because they
 // acknowledge only once a second; the acknowledged offset is the fallback for one that cannot be queried.
 absl::Status PeerServers::AwaitReplicas(uint64_t offset, MonoTime deadline) {
@@ -163,6 +206,7 @@ absl::Status PeerServers::AwaitReplicas(uint64_t offset, MonoTime deadline) {
             session->Call({"INFO", "replication"}, std::min(deadline, BootClock().Now() + milliseconds(200)));
         const auto info = reply.ok() ? ParseInfo(reply->text) : absl::StatusOr<Info>(reply.status());
         if (info.ok() && info->replication.has_value()) {
+          NoteOffset(name, info->replication->applied_offset);
           all = all && ToPosition(info->replication->applied_offset) >= offset;
           continue;
         }
@@ -171,9 +215,11 @@ absl::Status PeerServers::AwaitReplicas(uint64_t offset, MonoTime deadline) {
       if (!own.has_value()) {
         MAINSTAY_ASSIGN_OR_RETURN(own, server_.FetchInfo(deadline, "replication"));
       }
-      for (const ReplicaFacts& r : own->replication.value_or(ReplicationFacts{}).replicas)
-        if (absl::StrCat(r.ip, ":", r.port) == name && r.online() && ToPosition(r.offset) < offset)
-          all = false;
+      for (const ReplicaFacts& r : own->replication.value_or(ReplicationFacts{}).replicas) {
+        if (absl::StrCat(r.ip, ":", r.port) != name || !r.online()) continue;
+        NoteOffset(name, r.offset);
+        all = all && ToPosition(r.offset) >= offset;
+      }
     }
     if (all) return absl::OkStatus();
     MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::microseconds(300), deadline));

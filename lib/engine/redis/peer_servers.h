@@ -35,13 +35,17 @@ class PeerServers {
   const std::map<election::Name, bool>& SeenLinks(const ReplicationFacts& facts, uint16_t tls_port,
                                                   MonoTime deadline);
 
-  void OnNewTerm() { acknowledged_ = 0; }
+  void OnNewTerm() { acknowledged_ = successor_has_ = 0; }
   void OnAcknowledged(uint64_t position) { acknowledged_ = std::max(acknowledged_, position); }
   void DialReplicas(const ReplicationFacts& facts, MonoTime deadline);
   absl::Status AwaitReplicas(uint64_t offset, MonoTime deadline);
-  // After AwaitReplicas succeeded: whether any replica has `position`. Replicas that shut down at the same
-  // time cannot be queried, but their last acknowledgement counts.
-  bool HasWitness(uint64_t position) const { return !replicas_.empty() || acknowledged_ >= position; }
+  // Whether any replica has `position`. Replicas that shut down at the same time cannot be queried, but their
+  // last acknowledgement counts.
+  bool HasWitness(uint64_t position) const { return acknowledged_ >= position; }
+  // The same for a member that may become primary, as far as AwaitReplicas and ExpectsSuccessor have seen.
+  bool SuccessorHas(uint64_t position) const { return successor_has_ >= position; }
+  // Whether such a member is connected or may connect again. `facts`: of the local server.
+  bool ExpectsSuccessor(const ReplicationFacts& facts);
   bool HasReplicas() const { return !replicas_.empty(); }  // after DialReplicas
   void HangUp() { replicas_.clear(); }
 
@@ -49,6 +53,9 @@ class PeerServers {
   absl::StatusOr<Info> AskOn(Connection* session, const Target& target, MonoTime deadline);
   absl::Status LogIn(const Target& target, const std::string& user, const std::string& password,
                      Connection* session, MonoTime deadline);
+  std::vector<election::Member> Successors() const;
+  bool NoteOffset(const std::string& address, int64_t offset);
+  bool Listens(const election::Member& member) const;
 
   const Options& options_;
   const Canceller& canceller_;
@@ -57,7 +64,9 @@ class PeerServers {
   MemberLinks& links_;
 
   std::map<std::string, std::unique_ptr<Connection>> replicas_;  // for a handover, by "host:port"
-  uint64_t acknowledged_ = 0;  // highest position that a replica acknowledged in this term
+  uint64_t acknowledged_ = 0;   // highest position that a replica acknowledged in this term
+  uint64_t successor_has_ = 0;  // likewise, of the replicas that may become primary
+  MonoTime listened_until_;     // a successor without a link counts as running until then
   std::map<election::Name, bool> seen_links_;
   std::vector<int64_t> seen_sessions_;  // for which that holds
   MonoTime next_link_query_;

@@ -1,6 +1,6 @@
 // Pre-existing data: files from a server that ran without Mainstay (migration), or from a restored backup. A
 // new cluster is bootstrapped from them if only one member has any. They are never overwritten: a member
-// moves them aside before its first resync.
+// moves them aside before its first resync. So does a former primary with writes that no replica got.
 #include <algorithm>
 #include <filesystem>
 #include <utility>
@@ -26,6 +26,7 @@ namespace {
 using std::chrono::seconds;
 
 constexpr char kOld[] = "old-";  // prefix of a folder in the data directory; Unix time follows
+constexpr char kUnreplicated[] = "unreplicated-";  // likewise; the epoch of the writes follows
 constexpr char kDelete[] = "delete it when it is no longer needed";
 
 // A restore that is under way keeps writing.
@@ -105,10 +106,32 @@ absl::Status DataDir::PutPriorAside() {
   return absl::OkStatus();
 }
 
+bool DataDir::HasUnreplicated() const {
+  std::error_code error;
+  return std::filesystem::exists(PathOf(absl::StrCat(kUnreplicated, data_.epoch, "/dump.rdb")), error);
+}
+
+// The server replaces dump.rdb by a rename, so a hard link keeps the content.
+absl::Status DataDir::KeepUnreplicated() {
+  const std::string folder = PathOf(absl::StrCat(kUnreplicated, data_.epoch));
+  const std::string from = PathOf("dump.rdb"), to = folder + "/dump.rdb";
+  MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));
+  std::error_code error;
+  std::filesystem::create_hard_link(from, to, error);
+  if (error) std::filesystem::rename(from, to, error);  // not every file system has hard links
+  if (error) return ErrnoStatus(error.value(), "moving", from);
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(folder));
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(options_.data_dir));
+  Log(LogLevel::kError, "redis", "the new primary lacks acknowledged writes: a snapshot with them is kept",
+      {{"file", to}});
+  RescanFolders();
+  return absl::OkStatus();
+}
+
 void DataDir::SeeOldFolders() {
   if (BootClock().Now() < next_old_look_) return;
   next_old_look_ = BootClock().Now() + seconds(30);
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings, unreplicated;
   std::error_code error;
   for (std::filesystem::directory_iterator i(options_.data_dir, error), end; !error && i != end;
        i.increment(error)) {
@@ -116,6 +139,12 @@ void DataDir::SeeOldFolders() {
     if (IsOld(name))
       warnings.push_back(
           absl::StrCat(path, " has the data from before this member joined the cluster: ", kDelete));
+    if (name.starts_with(kUnreplicated))
+      unreplicated.push_back(absl::StrCat(
+          path,
+          "/dump.rdb has acknowledged writes that no replica got before this member stopped as primary, "
+          "and the cluster went on without them. Load it into another server, copy what you need, and "
+          "delete the folder"));
     if (name.starts_with(kBeforeRestore))
       warnings.push_back(absl::StrCat(path, " has the data from before a restore: ", kDelete));
     if (name == kRestoredFolder && IsAbandoned(path))
@@ -129,6 +158,8 @@ void DataDir::SeeOldFolders() {
     warnings.push_back(std::move(note));
   std::sort(warnings.begin(), warnings.end());
   board_.SetAll(problem::kRedisOldFiles, std::move(warnings));
+  std::sort(unreplicated.begin(), unreplicated.end());
+  board_.SetAll(problem::kRedisUnreplicated, std::move(unreplicated));
 }
 
 void DataDir::RescanFolders() {

@@ -142,29 +142,13 @@ absl::Status RedisEngine::FindRestored(const std::string& prepared_by, MonoTime 
 // The memory may hold the only copy, and the save at a shutdown is cut off after redis.stop_timeout.
 absl::Status RedisEngine::SaveAndStop(MonoTime deadline) {
   board_.SetActivity("saving the data from before the restore");
-  for (bool asked = false;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));
-    const PersistenceFacts facts = info.persistence.value_or(PersistenceFacts{});
-    const bool forked = facts.bgsave_running || facts.aof_rewriting;
-    if (!forked && asked && !facts.bgsave_ok)
-      return absl::FailedPreconditionError(
-          "the present data cannot be saved, so they stay: check the free space on the data volume");
-    if (!forked && (asked || (facts.aof && facts.aof_write_ok && data_.aof_age == AofAge::kCurrent))) {
-      position_.NoteStop(info);
-      break;
-    }
-    if (!forked) {
-      // A closed server refuses even that.
-      MAINSTAY_ASSIGN_OR_RETURN(const std::vector<Reply> replies,
-                                server_.Pipeline({{"CONFIG", "SET", "replica-serve-stale-data", "yes"},
-                                                  {"BGSAVE"},
-                                                  {"CONFIG", "SET", "replica-serve-stale-data", "no"}},
-                                                 deadline));
-      for (const Reply& reply : replies) MAINSTAY_RETURN_IF_ERROR(ToStatus(reply));
-      asked = true;
-    }
-    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::milliseconds(10), deadline));
+  MAINSTAY_ASSIGN_OR_RETURN(Info info, server_.FetchInfo(deadline));
+  const PersistenceFacts facts = info.persistence.value_or(PersistenceFacts{});
+  if (!facts.aof || !facts.aof_write_ok || data_.aof_age != AofAge::kCurrent) {
+    MAINSTAY_RETURN_IF_ERROR(SaveSnapshot(deadline));
+    MAINSTAY_ASSIGN_OR_RETURN(info, server_.FetchInfo(deadline));
   }
+  position_.NoteStop(info);
   MAINSTAY_RETURN_IF_ERROR(server_.Ask({"CONFIG", "SET", "save", ""}, deadline).status());
   return server_.Stop(deadline);
 }

@@ -125,7 +125,7 @@ absl::Status SavedPosition::Commit(const Info& info, const std::function<void(Da
   next.keys = info.keys.value_or(0) > 0;
   next.unopened = next.prior = false;
   next.reinit = next.handed_over = false;
-  next.closed_at = 0;
+  next.closed_at = next.sole_copy_end = 0;
   closed_.reset();
   if (next.nonce.empty()) next.nonce = RandomHex(8);
   if (change) change(&next);

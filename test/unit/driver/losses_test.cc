@@ -131,6 +131,23 @@ TEST_F(LossesTest, NothingAfterAHandover) {
   EXPECT_TRUE(losses_.TakeNew().empty());
 }
 
+TEST_F(LossesTest, DataInMemoryCanFallShortOfAHandoverUnlessTheyWereReloaded) {
+  auto set = std::make_shared<election::Settings>(*state_.set);
+  set->volatile_data = true;
+  state_.set = set;
+  record_.release.released = record_.release.complete = true;
+  record_.release.final.offset = 5000;
+  state_.frozen = true;
+  state_.frozen_at.offset = 4800;
+  Observe();
+  Open(4800);
+  EXPECT_EQ(losses_.TakeNew().at(0).bytes, 200u);
+  state_.memory.rolled_back = true;
+  Observe();
+  Open(4800);
+  EXPECT_TRUE(losses_.TakeNew().empty());
+}
+
 TEST_F(LossesTest, APrimaryThatStoppedAfterItsStandbysHandedNothingOver) {
   record_.release.released = record_.release.complete = true;
   record_.release.final.offset = 5000;

@@ -39,6 +39,9 @@ absl::Status ReadOnDisk(const JsonView& view, DataState* out) {
   out->prior = disk.Has("prior") && out->unopened;
   out->cleared = disk.Has("cleared");
   out->handed_over = disk.Has("handed_over");
+  if (disk.Has("sole_copy_end")) {
+    MAINSTAY_ASSIGN_OR_RETURN(out->sole_copy_end, disk.Uint("sole_copy_end", UINT64_MAX));
+  }
   if (disk.Has("closed_at")) {
     MAINSTAY_ASSIGN_OR_RETURN(out->closed_at, disk.Uint("closed_at", UINT64_MAX));
   }
@@ -138,6 +141,7 @@ std::string EncodeDataState(const DataState& data) {
   if (data.prior) disk["prior"] = true;
   if (data.cleared) disk["cleared"] = true;
   if (data.handed_over) disk["handed_over"] = true;
+  if (data.sole_copy_end != 0) disk["sole_copy_end"] = data.sole_copy_end;
   if (data.closed_at != 0) disk["closed_at"] = data.closed_at;
   std::vector<std::string> terms;
   for (const int64_t term : data.terms) terms.push_back(absl::StrCat(term));
@@ -170,6 +174,15 @@ bool AddHistory(DataState* data, const std::string& replid) {
     terms.erase(terms.begin());
   }
   return true;
+}
+
+bool LacksLastWrites(const DataState& data, const ReplicationFacts& primary) {
+  constexpr uint64_t kPingBytes = 14;  // every write is longer in the stream
+  const uint64_t end = data.closed_at != 0 ? data.closed_at : data.sole_copy_end;
+  if (end == 0 || data.replids.empty()) return false;
+  // A primary remembers only the last fork, and none across a restart from an append-only file.
+  if (primary.replid2 != data.replids.back()) return data.sole_copy_end != 0;
+  return ToPosition(primary.second_offset - 1) + kPingBytes < end;
 }
 
 // ---- on disk ----

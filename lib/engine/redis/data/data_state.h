@@ -76,6 +76,7 @@ struct DataState {
   // After a handover: the final position of this member's term, and whether a replica had reached it.
   uint64_t closed_at = 0;
   bool handed_over = false;
+  uint64_t sole_copy_end = 0;  // the member left as primary, and waited in vain for a replica to get this far
   // On disk:
   AofAge aof_age = AofAge::kUnknown;
   DataPosition aof_reach;  // the AOF had reached at least this position
@@ -97,6 +98,9 @@ std::string EncodeDataState(const DataState& data);
 absl::StatusOr<DataState> DecodeDataState(absl::string_view text);
 // Adds a replication id as the newest, of the present term; true when that changed something.
 bool AddHistory(DataState* data, const std::string& replid);
+
+// Whether this member's term ended in a clean stop with writes that the new primary does not have.
+bool LacksLastWrites(const DataState& data, const ReplicationFacts& primary);
 
 // A lower bound of the AOF's position. `mark`: its last position mark; `grown`: bytes appended since
 // `data.aof`; `since_copy`: bytes appended since `data.copy`.
