@@ -18,6 +18,7 @@
 #include "lib/base/file.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/time.h"
+#include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/conf/conf.h"
 #include "lib/engine/postgres/conf/options.h"
 #include "lib/engine/postgres/conf/passwords.h"
@@ -26,6 +27,7 @@
 #include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/conf/settings_guard.h"
 #include "lib/engine/redis/conf/users.h"
+#include "lib/net/chain.h"
 #include "lib/rabbitmq/conf/settings_guard.h"
 #include "lib/rabbitmq/control/settings_validation.h"
 #include "lib/rabbitmq/definitions/definitions.h"
@@ -237,11 +239,26 @@ std::string AskRabbitmqParser(const std::map<std::string, std::string>& paramete
                       &ok);
 }
 
+// The agents accept such files, but the brokers of a new cluster would talk in plain text.
+bool LacksOnlyTheRoot(const engine::MemberTls& tls) {
+  constexpr size_t kMaxChain = 2 << 20;
+  const std::string ca = ReadMountedFile(tls.ca, kMaxChain).value_or("");
+  const std::string chain = ReadMountedFile(tls.cert, kMaxChain).value_or("");
+  const int64_t now = UnixMillis() / 1000;
+  return !net::ChainProblem(ca, chain, now).empty() &&
+         net::ChainProblem(net::WithTrustAnchors(ca), chain, now).empty();
+}
+
 std::vector<std::string> RefusedByRabbitmq(const agent::RabbitmqConfig& config) {
   rabbitmq::SettingsGuard guard("", {config.parameters, config.plugins});
   for (auto left = guard.Unvalidated(); left.has_value() && !left->empty(); left = guard.Unvalidated())
     guard.MarkValidated(*left, AskRabbitmqParser(*left));
   std::vector<std::string> out = guard.Problems();
+  if (config.tls.offered() && LacksOnlyTheRoot(config.tls))
+    out.push_back(
+        absl::StrCat(config.tls.ca,
+                     " has an intermediate CA without its root, which RabbitMQ needs for TLS between "
+                     "brokers; append the root CA's certificate to that file"));
   const auto read = [&](const char* setting, const std::string& path, const auto& parse) {
     if (path.empty()) return;
     const absl::StatusOr<std::string> text = ReadTextFile(path, kMaxDefinitions);

@@ -14,6 +14,7 @@
 #include "lib/base/strings.h"
 #include "lib/engine/common/key_pair.h"
 #include "lib/engine/postgres/accounts.h"
+#include "lib/net/chain.h"
 
 namespace mainstay::pool {
 namespace {
@@ -25,7 +26,7 @@ absl::Status CopyCa(const agent::PoolSettings& s) {
   const size_t last = pem.rfind("-----BEGIN CERTIFICATE-----");
   if (last == std::string::npos || !absl::StrContains(pem.substr(last), "-----END CERTIFICATE-----"))
     return absl::FailedPreconditionError(s.tls.ca + " is cut short or holds no certificate in PEM");
-  return WriteIfChanged(s.run_dir + kCaFile, pem);
+  return WriteIfChanged(s.run_dir + kCaFile, net::WithTrustAnchors(pem));
 }
 
 }  // namespace

@@ -6,7 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
@@ -71,7 +73,7 @@ absl::Status AddAuthorities(SSL_CTX* context, const std::string& pem) {
   const Bio bio = Memory(pem);
   int count = 0;
   for (;; ++count) {
-    const Cert cert(PEM_read_bio_X509(bio.get(), nullptr, &NoPassword, nullptr));
+    const Cert cert(PEM_read_bio_X509_AUX(bio.get(), nullptr, &NoPassword, nullptr));
     if (cert == nullptr) break;
     X509_STORE_add_cert(store, cert.get());  // fails for one that is there twice: no harm
   }
@@ -166,7 +168,32 @@ std::string ChainProblem(const std::string& ca, const std::string& chain, int64_
 
 std::string RenewalProblem(const std::string& ca, const std::string& current, const std::string& next) {
   const int64_t now = UnixMillis() / 1000;
-  return ChainProblem(ca, current, now).empty() ? ChainProblem(ca, next, now) : "";
+  const std::string anchors = WithTrustAnchors(ca);
+  return ChainProblem(anchors, current, now).empty() ? ChainProblem(anchors, next, now) : "";
+}
+
+std::string WithTrustAnchors(const std::string& ca) {
+  const Bio in = Memory(ca), out(BIO_new(BIO_s_mem()));
+  if (in == nullptr || out == nullptr) return ca;
+  std::vector<Cert> all;
+  while (Cert next{PEM_read_bio_X509_AUX(in.get(), nullptr, &NoPassword, nullptr)})
+    all.push_back(std::move(next));
+  bool marked = false, written = true;
+  for (const Cert& cert : all) {
+    X509* const x = cert.get();
+    const auto issued = [x](const Cert& other) { return X509_check_issued(other.get(), x) == X509_V_OK; };
+    const bool has_settings = X509_get0_trust_objects(x) != nullptr || X509_get0_reject_objects(x) != nullptr;
+    if (!has_settings && X509_self_signed(x, 0) != 1 && std::none_of(all.begin(), all.end(), issued)) {
+      marked = true;
+      for (const int usage : {NID_server_auth, NID_client_auth, NID_anyExtendedKeyUsage})
+        written = written && X509_add1_trust_object(x, OBJ_nid2obj(usage)) == 1;
+    }
+    written = written && PEM_write_bio_X509_AUX(out.get(), x) == 1;
+  }
+  ERR_clear_error();
+  char* text = nullptr;
+  const auto size = static_cast<size_t>(BIO_get_mem_data(out.get(), &text));
+  return marked && written ? std::string(text, size) : ca;
 }
 
 bool EndsWithWholeCertificate(const std::string& pem) {

@@ -141,7 +141,7 @@ absl::StatusOr<TlsMaterial> CheckTls(const std::string& ca, const std::string& c
   }
   out.ca_issued = Seconds(X509_get0_notBefore(first));
   out.ca_expires = Expires(first);
-  const std::string signer = net::ChainProblem(ca, cert, now);
+  const std::string signer = net::ChainProblem(net::WithTrustAnchors(ca), cert, now);
   if (out.expires <= now) {
     out.warning = absl::StrCat("the certificate expired at ", FormatUtcSeconds(out.expires * 1000),
                                ": other members refuse it; renew it");

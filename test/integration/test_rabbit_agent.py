@@ -5,6 +5,7 @@ import base64
 import glob
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -17,6 +18,7 @@ import urllib.request
 import outputs
 import pki
 import procs
+from links.wire import intermediate, issue
 from rabbit_beside import AGENT, PASSWORD, USER, Beside
 from rabbit_servers import Servers, sbin, wait
 
@@ -316,6 +318,17 @@ class Configuration(unittest.TestCase):
             f.flush()
             done = subprocess.run([AGENT, "config", "check", "--config", f.name], capture_output=True, text=True, check=False)
         return done.returncode, done.stdout + done.stderr
+
+    def test_an_intermediate_ca_needs_its_root(self):
+        with tempfile.TemporaryDirectory() as folder:
+            for name, text in issue(intermediate(folder, "issuing"), "DNS:server.shop.mainstay").items():
+                pathlib.Path(folder, name).write_text(text, encoding="utf-8")
+            code, said = self.check({"tls_dir": folder})
+            self.assertEqual(code, 2, said)
+            self.assertIn("append the root CA's certificate", said)
+            with open(os.path.join(folder, "ca.crt"), "a", encoding="utf-8") as f:
+                f.write(pathlib.Path(folder, "issuing root", "issuing root.crt").read_text(encoding="utf-8"))
+            self.assertEqual(self.check({"tls_dir": folder})[0], 0)
 
     def test_refusals_name_thing_value_and_remedy(self):
         self.assertEqual(self.check({})[0], 0, self.check({})[1])

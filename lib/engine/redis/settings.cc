@@ -153,7 +153,8 @@ absl::Status ServerSettings::EndReplay(MonoTime deadline) {
 absl::Status ServerSettings::SetParameter(const std::string& name, const std::string& value,
                                           MonoTime deadline) {
   if (name == "tls-replication") return absl::OkStatus();  // ReplicationLink sets it together with the port
-  const Command set = {"CONFIG", "SET", name, value};
+  const Command set = {"CONFIG", "SET", name,
+                       name == "tls-ca-cert-file" ? tls_port_.CaForServer(value) : value};
   drift_.OnSet(name);
   if (name != "appendonly" || value != "yes" || data_.aof_age != AofAge::kOutdated)
     return server_.Ask(set, deadline).status();

@@ -84,7 +84,8 @@ absl::Status TlsCheck::Check(bool poll, bool greet, MonoTime deadline) {
   // The server's values, not the configured ones: a reload must not undo a manual change.
   MAINSTAY_ASSIGN_OR_RETURN(NamedValues values, server_.GetParameters("tls-*", deadline));
   const absl::Status copied = own_.CopyFiles();
-  const absl::Status opened = own_.Open(&values, deadline);
+  absl::Status opened = own_.Open(&values, deadline);
+  if (opened.ok() && copied.ok()) opened = own_.TrustIntermediate(&values, deadline);
   const bool refused =
       absl::IsUnimplemented(opened) || (absl::IsFailedPrecondition(opened) && RedisCode(opened).empty());
   if (!refused) MAINSTAY_RETURN_IF_ERROR(opened);

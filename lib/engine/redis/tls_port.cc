@@ -46,8 +46,8 @@ std::string UsageProblem(X509* certificate, bool as_client) {
 // Whether a replica would accept the chain in `cert` now.
 bool IsTrusted(const std::string& cert, const std::string& ca, bool as_client) {
   const std::string chain = ReadMountedFile(cert, kMaxChain).value_or("");
-  if (!net::ChainProblem(ReadMountedFile(ca, kMaxChain).value_or(""), chain, UnixMillis() / 1000).empty())
-    return false;
+  const std::string anchors = net::WithTrustAnchors(ReadMountedFile(ca, kMaxChain).value_or(""));
+  if (!net::ChainProblem(anchors, chain, UnixMillis() / 1000).empty()) return false;
   const std::shared_ptr<BIO> text(BIO_new_mem_buf(chain.data(), static_cast<int>(chain.size())), &BIO_free);
   const std::shared_ptr<X509> leaf(
       text == nullptr ? nullptr : PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr), &X509_free);
@@ -64,12 +64,13 @@ std::string LinkProblem(X509* leaf, const MemberTls& files, bool as_client) {
 // `served`: a certificate that must stay trusted, or "".
 absl::Status CopyCa(const std::string& file, const std::string& copy, const std::string& served) {
   MAINSTAY_ASSIGN_OR_RETURN(const std::string ca, ReadMountedFile(file, kMaxChain));
-  if (!ca.empty() && ca == ReadFile(copy, kMaxChain).value_or("")) return absl::OkStatus();
+  const std::string anchors = net::WithTrustAnchors(ca);
+  if (!ca.empty() && anchors == ReadFile(copy, kMaxChain).value_or("")) return absl::OkStatus();
   if (!net::EndsWithWholeCertificate(ca) || !net::MakeClientContext(ca, "", "").ok())
     return absl::FailedPreconditionError(file + " is incomplete");
   if (IsTrusted(served, copy, false) && !IsTrusted(served, file, false))
     return absl::FailedPreconditionError(file + " lacks the root of the server's certificate");
-  return AtomicWriteFile(copy, ca, {.mode = 0600});
+  return AtomicWriteFile(copy, anchors, {.mode = 0600});
 }
 
 bool HasCopy(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
@@ -127,6 +128,12 @@ MemberTls TlsPort::FilesOf(NamedValues values) const {
     const bool copy = file == PairPath() || file == CaPath() || file.starts_with(options_.shim_socket + ".");
     return copy || values["tls-port"] == "0" ? "" : ServerPath(file, options_.data_dir);
   };
+  // While the server has the user's certificate, the copy of CaForServer stands for the user's CA file.
+  NamedValues configured = guard_.Active().parameters;
+  if (const std::string& ca = configured["tls-ca-cert-file"];
+      !path("tls-cert-file").empty() &&
+      values["tls-ca-cert-file"] == FallbackPath(options_.shim_socket, ServerPath(ca, options_.data_dir)))
+    values["tls-ca-cert-file"] = ca;
   return {.ca = path("tls-ca-cert-file"),
           .cert = path("tls-cert-file"),
           .key = values["tls-key-file-pass"].empty() ? path("tls-key-file") : "",
@@ -169,6 +176,20 @@ NamedValues TlsPort::WithFallback(NamedValues values) const {
   if (const std::string copy = FallbackPath(options_.shim_socket, files.ca); HasCopy(copy))
     values["tls-ca-cert-file"] = copy;
   return values;
+}
+
+std::string TlsPort::CaForServer(const std::string& file) const {
+  const std::string copy = FallbackPath(options_.shim_socket, ServerPath(file, options_.data_dir));
+  return absl::StrContains(ReadFile(copy, kMaxChain).value_or(""), "BEGIN TRUSTED CERTIFICATE") ? copy : file;
+}
+
+absl::Status TlsPort::TrustIntermediate(NamedValues* values, MonoTime deadline) {
+  const auto ca = values->find("tls-ca-cert-file");
+  if (ca == values->end()) return absl::OkStatus();
+  const std::string wanted = CaForServer(ca->second);
+  if (wanted != ca->second) MAINSTAY_RETURN_IF_ERROR(Set(ca->first, wanted, deadline));
+  ca->second = wanted;
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> TlsPort::Get(const std::string& name, MonoTime deadline) {

@@ -33,6 +33,9 @@ class TlsPort {
   // bad and has such a copy: the agent need not see the files at all.
   absl::Status KeepFallback(NamedValues values) const;
   NamedValues WithFallback(NamedValues values) const;  // names those copies instead
+  // The user's CA file, or its copy if only that makes the server trust an intermediate CA (WithTrustAnchors).
+  std::string CaForServer(const std::string& file) const;
+  absl::Status TrustIntermediate(NamedValues* values, MonoTime deadline);  // sets that; `values` as for Open
   // As of the last Review. It then does until it restarts, since it cannot change two files at once.
   bool serves_fallback() const { return serves_fallback_; }
   absl::Status Open(NamedValues* values, MonoTime deadline);  // `values`: the server's, which it updates

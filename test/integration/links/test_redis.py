@@ -14,7 +14,7 @@ import pki
 import procs
 from base import BOUND, main
 from links.redis_links import FRONT, NAME, LinksCase
-from links.wire import ending_tls, self_signed
+from links.wire import ending_tls, intermediate, self_signed
 from redis_harness import server_version
 from redis_load import APP, PASSWORD, Resp
 
@@ -120,6 +120,31 @@ class Links(LinksCase):
         primary.call("SET", MARKER, 1)
         c.caught_up(primary, [replica])
         self.assertFalse(c.saw(MARKER))
+
+    def test_an_intermediate_ca_needs_no_root(self):
+        """a's server gets the member's files; those of b and c are named by parameters, as in the chart."""
+        c = self.cluster(3)
+        c.ca = intermediate(c.scratch.path, "issuing authority")
+        for m in c.members:
+            m.secret.write(c.issue())
+        for m in c.members[1:]:
+            m.serve_own(c.issue())
+        load = self.start_load(c.start())
+        c.wait_links()
+        c["b"].reload()
+        self.fail_over(c, load)
+        for m in c.members:
+            c.lead_by(m)
+            c.ready()
+            c.wait_links()
+        self.finish(c, load)
+        c.wait_green()
+        self.assertFalse(c.saw(c.password()))
+        renewed = c.issue()
+        c["b"].own_secret.write({**c.issue(intermediate(c.scratch.path, "other")), "ca.crt": renewed["ca.crt"]})
+        c["b"].wait_problem("redis.tls", "tls.crt has no chain")
+        c["b"].own_secret.write(renewed)
+        c.wait("the new certificate", lambda: pki.served(c["b"].tls_port) == renewed["tls.crt"], BOUND, 0.5)
 
     def test_the_agent_needs_no_key(self):
         c = self.cluster(2)

@@ -89,6 +89,13 @@ def authority(folder, name):
     return out
 
 
+def intermediate(folder, name):
+    """An issuing CA below a root that nobody else gets."""
+    root, out = authority(folder, name + " root"), authority(folder, name)
+    pki.run("req", "-x509", "-new", "-key", out.key, "-subj", f"/CN={name}", "-days", "365", "-CA", root.cert, "-CAkey", root.key, "-out", out.cert)
+    return out
+
+
 def issue(ca, names, usage="serverAuth,clientAuth", seconds=90 * 86400, kind="ecdsa"):
     """The files of a pki.Secret."""
     with tempfile.TemporaryDirectory() as name:

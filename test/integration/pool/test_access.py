@@ -13,7 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import pki
 from base import BOUND, main
 from harness import PG_BIN, Cluster
-from links.wire import authority, issue, self_signed
+from links.wire import authority, intermediate, issue, self_signed
 from pool.pool_case import PoolCase, query, settled
 
 
@@ -78,6 +78,12 @@ class Access(PoolCase):
         primary.write_config()
         primary.ctl("reload", primary.name)
         self.wait("the role is locked", lambda: primary.superuser("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'mainstay_pool'") == "f")
+
+    def test_an_intermediate_ca_needs_no_root(self):
+        c, pool = self.make(Cluster(1)), self.pool
+        self.certify(issue(intermediate(c.scratch.path, "issuing"), "DNS:localhost"))
+        self.start()
+        self.assertEqual(query(pool.url(), "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()"), [(True,)])
 
     def test_certificates_and_settings_change_under_load(self):
         c, pool = self.make(Cluster(2)), self.pool
