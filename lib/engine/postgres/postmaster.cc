@@ -296,6 +296,26 @@ absl::Status Postmaster::AwaitSuccessor(GracePeriod* grace, uint64_t written) {
 }
 
 absl::Status Postmaster::StopClean(MonoTime deadline, GracePeriod* grace, uint64_t written) {
+  // A shutdown ends without the standbys that wal_sender_timeout drops, and lets none connect again. So a primary
+  // that acknowledges alone first runs on until a standby has what is written now, or only stop_timeout is left.
+  if (grace != nullptr && grace->began() && conf_.role().names.names.empty()) {
+    const MonoTime began = BootClock().Now();
+    const auto now = control_.Sql("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, began + seconds(1));
+    if (now.ok()) written = now->lsn(0, 0);
+    const auto all_lag = [&] {
+      bool lags = false;
+      for (const election::Member& m : peers_.members) {
+        if (m.name == options_.member || m.no_failover) continue;
+        const uint64_t received = ReceivedBy(m, BootClock().Now() + seconds(1));
+        if (received >= written) return false;
+        lags = lags || received != 0;
+      }
+      return lags;
+    };
+    while (grace->Lasts() && BootClock().Now() < grace->end() - guard_.Active().stop_timeout && all_lag())
+      MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(100), MonoTime::Never()));
+    deadline += BootClock().Now() - began;
+  }
   slots_.CutOffConsumers(deadline);
   drop_sessions_();
   const MonoTime clean_until =
