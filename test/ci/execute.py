@@ -19,6 +19,11 @@ import results
 from parts import ROOT, Part
 
 PERF_EVENT_OPEN = {"x86_64": 298, "aarch64": 241}
+# Runs "$@", and leaves a watchdog in its process group. If its input ends without a line, the runner has died, and the watchdog ends the group.
+# PR_SET_PDEATHSIG would reach only ctest, and not the suite that ctest has started.
+WATCHDOG = """exec 3<&0 </dev/null
+( (trap '' TERM; read -r _ <&3 || { kill -TERM 0; sleep 10; kill -KILL 0; }) & )
+exec "$@" 3<&-"""
 
 
 @dataclasses.dataclass
@@ -65,7 +70,8 @@ def end(process: subprocess.Popen) -> None:
 def call(command: tuple[str, ...], log: IO[bytes], deadline: float, stop: threading.Event) -> int | None:
     """The exit status; None: it was ended, at the deadline or with the whole run."""
     environment = {**os.environ, "MAINSTAY_BUILD": str(ROOT / "build" / "quick")}
-    process = subprocess.Popen(command, cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+    process = subprocess.Popen(("/bin/sh", "-c", WATCHDOG, "sh", *command), cwd=ROOT, env=environment, stdin=subprocess.PIPE, stdout=log, stderr=log,
+                               start_new_session=True)
     try:
         while (left := deadline - time.monotonic()) > 0 and not stop.is_set():
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -74,6 +80,8 @@ def call(command: tuple[str, ...], log: IO[bytes], deadline: float, stop: thread
     finally:
         if process.poll() is None:
             end(process)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.communicate(b"\n", timeout=10)  # the watchdog may go
 
 
 def run(part: Part, path: pathlib.Path, stop: threading.Event) -> Outcome:

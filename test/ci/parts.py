@@ -67,7 +67,7 @@ PARTS = {part.name: part for part in (
     Part("build", "everything, unoptimised", 2400, (build("quick"),), needs=()),
     Part("unit", "unit, conformance, scenario and simulation tests", 1500, (ctest("quick", "-LE", labels(*KINDS)),)),
     Part("tidy", "the house rules, the manual's site, and the installed library as a stranger uses it", 900, kind("tidy")),
-    Part("servers", "real servers: each engine's tour, restores, sources, an upgrade, released data", 1800, kind("servers")),
+    Part("servers", "real servers: the tours of PostgreSQL and Redis, a failover of RabbitMQ, restores, sources, an upgrade, released data", 1800, kind("servers")),
     Part("charts", "each chart, rendered with each file of values and with released ones", 1200, kind("charts"), ((DEV, "kube", "build", "--fetch", "helm"),)),
     Part("helm", "all else about the charts, rendered and in a real API server", 1200, kind("helm"), HELM_AND_API),
     Part("lint", "each header compiled alone, and clang-tidy on the C++ that changed", 3000,

@@ -174,12 +174,13 @@ def test(o: argparse.Namespace) -> int:
 
 def main() -> int:
     o = options()
-    if o.dry_run:
-        signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # for `| head`
     try:
         return test(o)
     except parts.Unknown as unknown:
         parser().error(str(unknown))
+    except BrokenPipeError:  # `| head`. The runner has ended its suites.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # Python flushes once more when it exits
+        return 128 + signal.SIGPIPE
 
 
 if __name__ == "__main__":

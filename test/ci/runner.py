@@ -124,7 +124,7 @@ class Runner:
         self.causes += [f"{job.name}: {line}" for line in results.causes(printed)] + [f"{job.name}: all of it is in {log}"]
         blocked = [other.name for other in self.work.jobs if job.name in other.needs]
         self.total.skipped += [f"{name}: {job.name} failed" for name in blocked]
-        self.repeat.append(blocked[0] if job.name.startswith("prepare:") else job.name)
+        self.repeat += blocked if job.name.startswith("prepare:") else [job.name]
         self.drop(set(blocked))
 
     def report(self, base: str | None = None, resumed: dict[str, journal.Pass] | None = None) -> int:

@@ -4,6 +4,8 @@ import contextlib
 import io
 import os
 import pathlib
+import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -17,6 +19,7 @@ import runner
 import schedule
 import suites
 import work
+from harness import wait
 
 SUITE = """
 import os, time, unittest
@@ -47,6 +50,21 @@ pools.usable(pools.JAVA, True, print)
 for case, seconds in (("slow", 2), ("quick", 1)):
     report.print_row(dict(case=case, ok=True, problems=[], goal_s=1.5, kept_s=seconds, kept_until_s=3, fresh_s=1, fresh_until_s=3))
 """
+# The real command line, with one part. Like ctest, that leaves the work to a child; this one tidies up on SIGTERM.
+COMMAND_LINE = """
+import pathlib, sys
+import parts, run, runner
+run.LOGS, runner.QUIET = pathlib.Path(sys.argv.pop(), "logs"), 0
+suite = f"cd {run.LOGS.parent}; (trap 'touch tidied; exit' TERM; sleep 100 & echo $! > new; mv new pid; wait) & wait"
+parts.PARTS["stub"] = parts.Part("stub", "", 100, (("sh", "-c", suite),), needs=())
+sys.exit(run.main())
+"""
+
+
+def runs(pid):
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
+    return False
 
 
 class Running(unittest.TestCase):
@@ -208,6 +226,10 @@ class SideBySide(Running):
         self.assertIn("0 passed, 1 failed, 3 skipped", out)
         self.assertFalse((self.folder / "ran").exists())
 
+    def test_a_failed_preparation_is_repeated_with_all_its_suites(self):
+        out = self.finish(self.work(("a own 1 0", "true", "false"), ("b own 1 0", "true", None), ("c own 1 0", "true", "false")))[1]
+        self.assertTrue(out.endswith("\n  ./dev test a c\n"), out)
+
     def test_the_least_important_suites_that_would_end_too_late_are_named_and_not_started(self):
         for end, ran, late in ((30, ["a"], "2; .*\n  b c\n"), (200, ["a", "b"], "1; .*\n  c\n")):
             rows = [(f"{name} own 60 ?", f"touch {name}.ran", "touch prepared.ran" if name == "c" else None) for name in "abc"]
@@ -243,7 +265,30 @@ class SideBySide(Running):
         self.assertEqual([os.path.exists(f"/proc/{int(path.read_text())}") for path in self.folder.glob("*.pid")], [False, False])
 
 
+class Process(Running):
+    def setUp(self):
+        super().setUp()
+        self.runner = self.enterContext(subprocess.Popen([sys.executable, "-c", COMMAND_LINE, "stub", self.folder], cwd=parts.ROOT / "test" / "ci",
+                                                         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+        self.addCleanup(self.runner.terminate)
+        self.suite = int(wait("the suite starts", (self.folder / "pid").read_text, 60, ignoring=FileNotFoundError))
+
+    def test_no_suite_outlives_a_killed_runner(self):
+        self.runner.kill()
+        wait("the suite tidies up and ends", lambda: (self.folder / "tidied").exists() and not runs(self.suite), 30)
+
+    def test_a_reader_that_leaves_ends_the_run_quietly(self):
+        self.runner.stdout.close()
+        self.assertEqual((self.runner.wait(60), self.runner.stderr.read()), (128 + signal.SIGPIPE, ""))
+        wait("the suite ends", lambda: not runs(self.suite), 30)
+
+
 class Lists(unittest.TestCase):
+    def test_the_help_names_the_tours_that_servers_has(self):
+        tours = {word for word in work.Tables().suites_of("servers") if "tour" in word}
+        self.assertEqual(tours, {"servers:integration_tour", "servers:integration_tour_redis"})
+        self.assertIn("the tours of PostgreSQL and Redis,", parts.PARTS["servers"].about)
+
     def test_some_suites_of_a_part_get_its_preparation(self):
         whole, some = parts.PARTS["api"], work.Tables().work(["api:kube_copy,kube_tokens"])
         self.assertEqual([job.name for job in some.in_order()][:2], ["build", "prepare:api"])
