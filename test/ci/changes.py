@@ -40,6 +40,15 @@ def all_files(root: pathlib.Path = ROOT) -> list[str]:
     return git(root, "ls-files", "--cached", "--others", "--exclude-standard")
 
 
+def stray_files(root: pathlib.Path) -> set[str]:
+    """Untracked files such as a log, a note or `a.cc.orig`. The build and the tests find new files by their endings, so an untracked
+    file is no stray one if its top folder has tracked files with the same ending."""
+    def kind(name: str) -> tuple[str, str]:
+        return name.partition("/")[0], pathlib.PurePath(name).suffix
+    tracked = set(map(kind, git(root, "ls-files")))
+    return {name for name in git(root, "ls-files", "--others", "--exclude-standard") if kind(name) not in tracked}
+
+
 def small_commits(root: pathlib.Path) -> dict[str, list[str]]:
     """The files of code that each of them changed."""
     log = "\n".join(git(root, "log", "--no-merges", "--no-renames", "--format=%x00%H", "--name-only", "HEAD", *CODE))

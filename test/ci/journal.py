@@ -40,20 +40,24 @@ class Run:
 
 
 def head(root: pathlib.Path = ROOT) -> str:
-    """Records and docs make no checkout dirty, or `--all` would do that with its first suite."""
-    return changes.git(root, "rev-parse", "--short=8", "HEAD")[0] + ("-dirty" if changes.git(root, "status", "--porcelain", *changes.CODE) else "")
+    """Records, docs and stray files make no checkout dirty, or `--all` would do that with its first suite."""
+    untracked = set(changes.git(root, "ls-files", "--others", "--exclude-standard", *changes.CODE)) - changes.stray_files(root)
+    dirty = untracked or changes.git(root, "status", "--porcelain", "--untracked-files=no", *changes.CODE)
+    return changes.git(root, "rev-parse", "--short=8", "HEAD")[0] + ("-dirty" if dirty else "")
 
 
 def digests(rows: list[suites.Row], root: pathlib.Path = ROOT) -> dict[str, str]:
     """Of the files that each row covers. Unlike a commit, contents outlast a rebase and include uncommitted work.
-    A row without paths covers all files, but the tables only if it checks them: a recorded time must not undo the passes."""
-    files = sorted(name for name in set(changes.all_files(root)) if name != str(PASSED.relative_to(ROOT)) and (root / name).is_file())
+    A row without paths covers all files, but the pages and the tables only if it reads them: a recorded time must not undo the passes."""
+    files = sorted(name for name in set(changes.all_files(root)) - changes.stray_files(root) if name != str(PASSED.relative_to(ROOT)) and (root / name).is_file())
     sums = {name: hashlib.sha256(name.encode() + b"\0" + (root / name).read_bytes()).digest() for name in files}
     code = [name for name in files if name not in changes.RECORDS]
     tree = suites.Tree(code, root, list(changes.small_commits(root).values()) if any(row.paths for row in rows) else ())
 
     def covered(row: suites.Row) -> list[str]:
-        return sorted(tree.covered(row)) if row.paths else files if row.test.startswith("tidy_ci") else code
+        if row.paths:
+            return sorted(tree.covered(row))
+        return [name for name in (files if row.test.startswith("tidy_ci") else code) if "docs" in row.marks or not name.endswith(".md")]
     return {row.word: hashlib.sha256(b"".join(sums.get(name, b"") for name in covered(row))).hexdigest()[:12] for row in rows}
 
 

@@ -12,7 +12,7 @@ from parts import ROOT, Part
 
 TABLE = pathlib.Path(__file__).with_name("suites.txt")
 FIXED = TABLE.with_name("fixed.txt")
-MARKS = ("alone", "bed", "packaging", "ci")
+MARKS = ("alone", "bed", "packaging", "ci", "docs")
 ROW = re.compile(rf"([\w:]+) +(debian|own|{parts.SERVERS}) +(<?)(\d+)(\*?) +(<?\d+|\?)(\s.*|)", re.S)
 SHARED: dict[tuple[str, ...], str] = {("setup", "--browser"): "browser", ("setup", "--deb"): "deb", ("kube", "build"): "kubernetes",  # by several parts
                                       parts.HELM_AND_API[0][1:]: "helm"}
@@ -65,27 +65,37 @@ class Table:
         self.rows: list[Row] = []
         self.preparations: dict[str, Row] = {}
         self.budgets: dict[str, Row] = {}
-        for entry in re.split(r"\n(?=\S)", re.sub(r"#.*", "", path.read_text(encoding="utf-8")).strip()):
-            row = self.parse(entry)
-            if row.suite.startswith("prepare:"):
-                self.preparations[row.suite] = row
-            elif row.suite.startswith("budget:"):
-                self.budgets[row.suite] = row
-            elif row.paths or self.budgets:  # what has a budget runs whatever has changed
-                self.rows.append(row)
-            elif self.rows and self.rows[-1].test == row.test:
-                self.rows.append(dataclasses.replace(row, marks=row.marks | self.rows[-1].marks, paths=self.rows[-1].paths, repeats=True))
-            else:
-                raise parts.Unknown(f"{path}: {row.suite} needs the paths that it covers")
+        text = re.sub(r"#.*", "", path.read_text(encoding="utf-8"))
+        for entry in re.finditer(r"\S.*(?:\n(?!\S).*)*", text):  # with its indented lines
+            try:
+                self.add(self.parse(entry[0].strip()))
+            except parts.Unknown as wrong:
+                number = text.count("\n", 0, entry.start()) + 1
+                raise parts.Unknown(f"{path}:{number}: {wrong}") from None
+
+    def add(self, row: Row) -> None:
+        if row.suite.startswith("prepare:"):
+            self.preparations[row.suite] = row
+            return
+        if row.suite.startswith("budget:"):
+            self.budgets[row.suite] = row
+            return
+        row.part()  # refuses a name that `./dev test` does not take
+        if row.paths or self.budgets:  # what has a budget runs whatever has changed
+            self.rows.append(row)
+        elif self.rows and self.rows[-1].test == row.test:
+            self.rows.append(dataclasses.replace(row, marks=row.marks | self.rows[-1].marks, paths=self.rows[-1].paths, repeats=True))
+        else:
+            raise parts.Unknown(f"{row.suite} needs the paths that it covers")
 
     def parse(self, line: str) -> Row:
         found = ROW.fullmatch(line.strip())
         if not found:
-            raise parts.Unknown(f"{self.path}: '{line}' is not of the form 'integration_backup postgresql=18 <600 ? lib/backup/'")
+            raise parts.Unknown(f"'{line.splitlines()[0]}' is not of the form 'integration_backup postgresql=18 <600 ? lib/backup/'")
         words = found[7].split()
         marks = frozenset(word.strip("[]") for word in words if word.startswith("["))
         if unknown := marks.difference(MARKS):
-            raise parts.Unknown(f"{self.path}: {found[1]} has the mark [{min(unknown)}]; there are {' '.join(f'[{mark}]' for mark in MARKS)}")
+            raise parts.Unknown(f"{found[1]} has the mark [{min(unknown)}]; there are {' '.join(f'[{mark}]' for mark in MARKS)}")
         return Row(found[1], found[2], int(found[4]), None if found[6] == "?" else int(found[6].lstrip("<")), not found[3], bool(found[5]), marks,
                    tuple(path for word in words if not word.startswith("[") for path in expand(word)))
 
@@ -136,6 +146,11 @@ class Tree:
                     out |= {beside} if beside in found else {name for name in found if name.removesuffix(ending) + "/__init__.py" not in inits}
         return out
 
+    def with_imports(self, scripts: set[str]) -> set[str]:
+        while more := {module for name in scripts for module in self.imports(name)} - scripts:
+            scripts = scripts | more
+        return scripts
+
     def own_scripts(self, row: Row) -> set[str]:
         own = f"test/integration/test_{row.test.removeprefix('integration_')}.py"
         return {name for name in (own, *row.paths) if name in self.scripts and "/test" in f"/{name}"}
@@ -151,8 +166,6 @@ class Tree:
         sets += [[name] for name in scripts]
         together = [files for files in self.commits if not tests.isdisjoint(files)]
         registrations = {name for script in scripts for name in self.matching(script.rpartition("/")[0] + "/CMakeLists.txt")}
-        while more := {module for name in scripts for module in self.imports(name)} - scripts:
-            scripts |= more
-        named = [(len(files), name) for files in (*sets, [*scripts, *registrations]) for name in files]
+        named = [(len(files), name) for files in (*sets, [*self.with_imports(scripts), *registrations]) for name in files]
         named += [(len(files), name) for files in together for name in files if not name.startswith("test/")]
         return {name: size for size, name in sorted(named, reverse=True)}

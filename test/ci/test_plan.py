@@ -74,6 +74,18 @@ class TheTable(Scratch):
                 scripts = {os.path.relpath(word, parts.ROOT) for word in test.get("command", ()) if word.endswith(".py")}
                 self.assertEqual(scripts - self.tree.covered(row).keys(), set(), "add its script to its paths")
 
+    def test_fixed_suites_that_name_a_page_have_the_mark(self):
+        def text(name):
+            return (parts.ROOT / name).read_text(encoding="utf-8")
+        sources = {name: self.tree.with_imports({os.path.relpath(word, parts.ROOT) for word in test.get("command", ()) if word.endswith(".py")})
+                   for name, test in listing.tests().items()}
+        for listed in (name for name in self.files if name.startswith("test/") and name.endswith("/CMakeLists.txt")):
+            for name, words in re.findall(r"mainstay_test\(NAME (\w+) ([^)]*)", text(listed)):
+                sources[name] = {f"{os.path.dirname(listed)}/{word}" for word in words.split()}.intersection(self.files)
+        readers = {name for name in set().union(*sources.values()) if re.search(r"""["'][\w/{}*]*\w\.md["']""", text(name))}
+        unmarked = {row.word: readers & sources.get(row.test, set()) for row in suites.Table(suites.FIXED).rows if "docs" not in row.marks}
+        self.assertEqual({word: names for word, names in unmarked.items() if names}, {}, "give these the mark [docs] in test/ci/fixed.txt")
+
     def test_each_row_has_its_own_log_and_duration(self):
         self.assertEqual(sorted({row.part().name for row in self.rows}), sorted(row.word for row in self.rows))
 
@@ -208,8 +220,10 @@ class Choice(Scratch):
 
     def test_a_wrong_row_is_refused(self):
         for row, why in (("integration_new debian <60 ?\n", "needs the paths"), ("integration_new 18 <60 ?\n  lib/\n", "not of the form"),
-                         ("integration_new debian <60 lib/\n", "not of the form"), ("integration_new debian <60 ? [aloen] lib/\n", r"the mark \[aloen\]")):
-            self.assertRaisesRegex(parts.Unknown, why, suites.Table, self.write("wrong.txt", SMALL + row))
+                         ("integration_new debian <60 lib/\n", "not of the form"), ("integration_new debian <60 ? [aloen] lib/\n", r"the mark \[aloen\]"),
+                         ("aip:kube_new own <60 ? lib/\n", "no part 'aip:kube_new'"), ("<<<<<<< HEAD\n", "not of the form")):
+            above = SMALL + "\n# Another comment.\n"
+            self.assertRaisesRegex(parts.Unknown, f"wrong.txt:{len(above.splitlines()) + 1}: .*{why}", suites.Table, self.write("wrong.txt", above + row + SMALL))
 
 
 class History(Scratch):

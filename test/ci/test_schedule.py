@@ -143,6 +143,27 @@ class Resume(unittest.TestCase):
         (self.root / "test/ci/fixed.txt").write_text("new")
         self.assertEqual(self.left(), ["tidy:tidy_ci_budget"])
 
+    def test_a_page_repeats_only_the_suites_that_read_pages(self):
+        self.ROWS = [*self.ROWS, suites.Row("tidy:links", "own", 1, marks=frozenset({"docs"}))]
+        (self.root / "README.md").touch()
+        self.commit()
+        self.passes()
+        (self.root / "README.md").write_text("new")
+        self.assertEqual(self.left(), ["tidy:links"])
+
+    def test_stray_files_count_only_once_git_has_them(self):
+        self.passes()
+        for name in ("ci.log", "b/one.orig", "notes/first"):
+            (self.root / name).parent.mkdir(exist_ok=True)
+            (self.root / name).touch()
+        self.assertEqual(self.left(), [])
+        self.assertNotIn("dirty", self.start().commit)
+        (self.root / "b/two").touch()
+        self.assertIn("dirty", self.start().commit)
+        (self.root / "b/two").unlink()
+        self.git("add", "b/one.orig")
+        self.assertEqual(self.left(), ["b_suite", "unit:any"])
+
     def test_a_line_that_was_cut_short_is_passed_over(self):
         (self.logs / journal.RUNS).write_text('{"word": "cut sho')
         self.passes()
