@@ -12,6 +12,7 @@ import contextlib
 import datetime
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import tempfile
@@ -24,6 +25,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent
 TITLES = {"demo": "`./dev demo --tour`, to its first failover", "change": "one file of the slowest library changed, to a linked agent",
           "test": "`./dev test`, nothing built", "built": "`./dev test`, built"}
 CHANGED = "lib/rpc/server.cc"
+SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 @contextlib.contextmanager
@@ -34,19 +36,40 @@ def cold_clone(commit: str) -> Iterator[pathlib.Path]:
         os.environ.update(CCACHE_DIR=f"{folder}/ccache", MAINSTAY_CACHE=f"{folder}/cache")
         subprocess.run(["git", "clone", "--quiet", "--no-checkout", ROOT, clone], check=True, timeout=300)
         subprocess.run(["git", "checkout", "--quiet", commit], cwd=clone, check=True, timeout=300)
-        subprocess.run(["./dev", "setup"], cwd=clone, check=True, timeout=3600)
+        timed(clone, "./dev", "setup")
         yield clone
+
+
+def interrupted(number: int, _frame: object) -> None:
+    """Unwinds, which ends the command and removes the clone. A second signal must not stop that."""
+    for other in SIGNALS:
+        signal.signal(other, signal.SIG_IGN)
+    sys.exit(128 + number)
+
+
+def end(process: subprocess.Popen[str]) -> None:
+    """With its process group. Waits until all have closed their output, since they write into the clone until then."""
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, number)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            process.communicate(timeout=60)
 
 
 def timed(clone: pathlib.Path, *command: str, until: str = "") -> float:
     """Seconds to the line that begins with `until`, or to the end. The command must succeed."""
     begun, lines = time.monotonic(), []
     reached = None
-    with subprocess.Popen(command, cwd=clone, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
-        for line in process.stdout or ():
-            lines.append(line)
-            if until and reached is None and line.startswith(until):
-                reached = time.monotonic()
+    with subprocess.Popen(command, cwd=clone, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          start_new_session=True) as process:
+        try:
+            for line in process.stdout or ():
+                lines.append(line)
+                if until and reached is None and line.startswith(until):
+                    reached = time.monotonic()
+        except BaseException:
+            end(process)
+            raise
     if process.returncode or (until and reached is None):
         sys.exit(f"{''.join(lines[-30:])}{' '.join(command)} failed, so its time means nothing")
     return (reached or time.monotonic()) - begun
@@ -94,6 +117,9 @@ def main() -> None:
     only.add_argument("--without-demo", dest="halves", action="store_const", const=["test"], help="leave out demo and change")
     p.add_argument("--write-docs", action="store_true", help="put the tables into docs/BENCHMARKS.md")
     o = p.parse_args()
+    for number in SIGNALS:
+        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup
+            signal.signal(number, interrupted)
     head = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, check=True, capture_output=True, text=True, timeout=60).stdout.strip()
     for half in o.halves:
         text = table(half, head, o.beside)

@@ -5,7 +5,6 @@ The first run installs the generator from PyPI into ~/.cache/mainstay (or below 
 Exit status: 0 done, 1 failed, 2 wrong usage, 3 this machine cannot (the text says why)
 """
 import argparse
-import fcntl
 import hashlib
 import json
 import os
@@ -16,7 +15,8 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-sys.path.append(str(ROOT / "image"))
+sys.path += [str(ROOT / "image"), str(ROOT / "test" / "integration")]
+import caches
 import image
 import manual_pages
 import standin
@@ -37,21 +37,18 @@ def generator() -> Path:
     """The virtual environment with the pinned packages."""
     pins = THEME / "requirements.txt"
     key = hashlib.sha256(pins.read_bytes() + sys.version.encode()).hexdigest()[:12]
-    venv = Path(os.environ.get("MAINSTAY_CACHE") or Path.home() / ".cache" / "mainstay", f"mkdocs-{key}").resolve()
-    venv.parent.mkdir(parents=True, exist_ok=True)
-    with open(venv.with_suffix(".lock"), "w", encoding="utf-8") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if (venv / "complete").exists():
-            return venv
+    venv = Path(os.environ.get("MAINSTAY_CACHE") or Path.home() / ".cache" / "mainstay", f"manual-{key}").resolve()
+
+    def install() -> None:
         print(f"    installing MkDocs into {venv}", file=sys.stderr, flush=True)
-        if error := run(sys.executable, "-m", "venv", "--clear", venv):
+        if error := run(sys.executable, "-m", "venv", venv):
             raise RuntimeError(f"no virtual environment in {venv}; it needs the package python3-venv:\n{error}")
         if error := run(venv / "bin/python", "-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--only-binary=:all:", "--requirement", pins):
             if "(from versions: none)" in error:
                 raise standin.CannotHere("the manual's generator comes from PyPI, which pip does not reach. Name a mirror in $PIP_INDEX_URL, "
                                          f"or leave the manual out with ./dev package --only:\n{error}")
             raise RuntimeError(f"pip could not install {pins}:\n{error}")
-        (venv / "complete").touch()
+    caches.fill_once(venv, install)
     return venv
 
 

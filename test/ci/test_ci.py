@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What ./dev does before any suite runs: its builds and its linters."""
+"""What ./dev does before any suite runs: its builds, its downloads and its linters."""
 import contextlib
 import io
 import json
@@ -7,16 +7,27 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import parts
 import results
+from harness import wait
 
-sys.path.append(str(parts.ROOT / "test" / "tidy"))
+sys.path += [str(parts.ROOT / "test" / name) for name in ("tidy", "integration")]
 import clang_tidy
+import client_libraries
+
+# A ./dev whose tests, like a build, go on in a child and write into the clone until they have ended.
+SLOW_TO_END = """#!/bin/sh
+test "$1" = test || exit 0
+(trap 'sleep 0.5; mkdir -p "$PWD/late"; touch "$MARKS/ended"; exit' TERM; sleep 100 & touch "$MARKS/runs"; wait) & wait
+"""
 
 
 class Scratch(unittest.TestCase):
@@ -94,6 +105,28 @@ class Script(Scratch):
         self.assertEqual(status, 0, out)
         self.assertRegex(out, r"(?s)^mainstay-sim: .*\n  --seed N .*\n  --json .*\n$")
 
+    def test_fetching_programs_of_kubernetes_installs_no_package(self):
+        self.write("test/kube/kube.py", "")
+        self.write("bin/dpkg-query", "#!/bin/sh\ntouch asked\ngrep -o '[a-z0-9+.-]*' dev | sed 's/^/installed /'\n")  # all that ./dev names
+        (self.folder / "bin" / "dpkg-query").chmod(0o755)
+        for words, asks in ((("--fetch", "helm"), False), (("kubectl", "helm", "--fetch"), False), (("helm",), True)):
+            self.assertEqual(self.call(self.folder / "dev", "kube", "build", *words, PATH=f"{self.folder}/bin:{os.environ['PATH']}"), (0, ""))
+            self.assertEqual((self.folder / "asked").exists(), asks, words)
+
+    def test_an_interrupted_first_run_leaves_no_process_and_no_clone(self):
+        for name in ("bench/first_run.py", "bench/marks.py"):
+            self.write(name, (parts.ROOT / name).read_text())
+        self.write("dev", SLOW_TO_END)
+        for words in (["init"], ["add", "dev"], ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-m", "test"]):
+            self.call("git", "-C", self.folder, *words)
+        for number in (signal.SIGINT, signal.SIGTERM):
+            marks = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+            with self.subTest(number.name), subprocess.Popen([sys.executable, self.folder / "bench/first_run.py", "--without-demo"],
+                                                             env={**os.environ, "MARKS": str(marks), "TMPDIR": str(marks)}) as bench:
+                wait("the tests begin", (marks / "runs").exists, 30)
+                bench.send_signal(number)
+                self.assertEqual((bench.wait(30), sorted(os.listdir(marks))), (128 + number, ["ended", "runs"]))
+
     def test_linters_find_scripts_by_name_or_by_first_line(self):
         self.write("package/good.py", "")
         self.call("git", "init", self.folder)
@@ -106,6 +139,16 @@ class Script(Scratch):
         self.assertEqual(status, 1)
         for finding in ("package/tool:2:1: F401", "package/tool:5: error", "In package/part.sh", "In package/other", "test/build/new.py:1:1: F401"):
             self.assertIn(finding, out)
+
+
+class Downloads(Scratch):
+    def test_suites_that_need_the_same_driver_fetch_it_once_and_a_failure_is_not_kept(self):
+        commands = [["sh", "-c", "echo >> ../tries; sleep 0.3; test -e ../online && touch driver"]]
+        with mock.patch.object(client_libraries, "CACHE", self.folder), ThreadPoolExecutor(2) as pool:
+            self.assertRaises(subprocess.CalledProcessError, client_libraries._made, commands)
+            (self.folder / "online").touch()
+            self.assertEqual([os.listdir(home) for home in pool.map(client_libraries._made, [commands] * 2)], [["driver"]] * 2)
+        self.assertEqual((self.folder / "tries").read_text(), "\n" * 2)
 
 
 class BuildFolder(Scratch):

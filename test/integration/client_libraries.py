@@ -6,7 +6,9 @@ import shutil
 import subprocess
 import unittest
 
-CACHE = pathlib.Path(os.environ.get("MAINSTAY_CACHE") or os.path.expanduser("~/.cache/mainstay"), "clients")
+import caches
+
+CACHE = pathlib.Path(os.environ.get("MAINSTAY_CACHE") or os.path.expanduser("~/.cache/mainstay"), "drivers")
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>mainstay</groupId><artifactId>clients</artifactId><version>1</version><dependencies>{}</dependencies></project>
 """
@@ -18,14 +20,14 @@ def _made(commands, files=()):
     for program, *_ in commands:
         if "/" not in program and not shutil.which(program):
             raise unittest.SkipTest(f"there is no {program}")
-    if not (home / "complete").exists():
-        shutil.rmtree(home, ignore_errors=True)
-        home.mkdir(parents=True)
+
+    def fill():
+        home.mkdir()
         for name, text in files:
             (home / name).write_text(text)
         for command in commands:
             subprocess.run(command, cwd=home, check=True, timeout=600, stdin=subprocess.DEVNULL)
-        (home / "complete").touch()
+    caches.fill_once(home, fill)
     return home
 
 

@@ -162,7 +162,7 @@ def parse():
     one.set_defaults(run=janitor)
     one = verbs.add_parser("build")
     one.add_argument("programs", nargs="*", choices=[*build.PROGRAMS, []], help="default: what is missing")
-    one.add_argument("--fetch", action="store_true", help="only what comes ready-made, in seconds; nothing is compiled")
+    one.add_argument("--fetch", action="store_true", help="only what comes ready-made, in seconds; nothing is compiled, and no package installed")
     one.set_defaults(run=make)
     return parser
 
