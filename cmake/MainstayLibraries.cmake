@@ -137,6 +137,8 @@ function(mainstay_compile_together lowest)
   endforeach()
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/together/${lowest}.cc CONTENT "${text}" @ONLY)
   set_property(TARGET mainstay_${lowest} PROPERTY SOURCES ${PROJECT_BINARY_DIR}/together/${lowest}.cc)
+  # What nlohmann/json has for paths, ranges and streams is not used here, and takes seconds to read.
+  target_compile_definitions(mainstay_${lowest} PRIVATE JSON_HAS_FILESYSTEM=0 JSON_HAS_EXPERIMENTAL_FILESYSTEM=0 JSON_HAS_RANGES=0 JSON_NO_IO)
   if(NOT MAINSTAY_OPTIMIZE)
     target_compile_options(mainstay_${lowest} PRIVATE $<IF:$<CXX_COMPILER_ID:GNU>,-Og,-O0> $<$<CONFIG:Debug,RelWithDebInfo>:-g1>)
   endif()

@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "absl/strings/str_cat.h"
+#include "lib/base/json_object.h"
 #include "lib/base/strings.h"
 
 namespace mainstay {
@@ -30,27 +31,12 @@ int MaxDepth(absl::string_view text) {
   return most;
 }
 
-// The sax handler of the library that keeps the first error instead of throwing it.
-class ErrorFinder : public nlohmann::json_sax<Json> {
- public:
-  bool null() override { return true; }
-  bool boolean(bool) override { return true; }
-  bool number_integer(int64_t) override { return true; }
-  bool number_unsigned(uint64_t) override { return true; }
-  bool number_float(double, const std::string&) override { return true; }
-  bool string(std::string&) override { return true; }
-  bool binary(Json::binary_t&) override { return true; }
-  bool start_object(std::size_t) override { return true; }
-  bool key(std::string&) override { return true; }
-  bool end_object() override { return true; }
-  bool start_array(std::size_t) override { return true; }
-  bool end_array() override { return true; }
-  bool parse_error(std::size_t position, const std::string&, const Json::exception&) override {
-    at = position;
-    return false;
-  }
-  std::size_t at = 0;
-};
+template <typename J>
+J ObjectOf(std::initializer_list<JsonField<J>> fields) {
+  J out = J::object();
+  for (const JsonField<J>& field : fields) out[field.key] = std::move(field.value);
+  return out;
+}
 
 template <typename J>
 std::string Dump(const J& json) {
@@ -74,17 +60,18 @@ absl::StatusOr<Json> ParseJson(absl::string_view text, size_t max_bytes) {
     return absl::InvalidArgumentError(
         absl::StrCat("JSON is nested ", depth, " deep, more than the ", kMaxJsonDepth, " allowed"));
   }
-  Json json = Json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded()) {
-    ErrorFinder finder;
-    // Json::sax_parse does the same for JSON, but also instantiates the readers of five binary formats.
-    using Input = nlohmann::detail::iterator_input_adapter<const char*>;
-    nlohmann::detail::parser<Json, Input>(Input(text.data(), text.data() + text.size())).sax_parse(&finder);
+  try {
+    return Json::parse(text.begin(), text.end());
+  } catch (const Json::parse_error& error) {
     return absl::InvalidArgumentError(
-        absl::StrCat("not JSON: error at byte ", finder.at, " of ", text.size()));
+        absl::StrCat("not JSON: error at byte ", error.byte, " of ", text.size()));
+  } catch (const Json::out_of_range&) {  // which has no position
+    return absl::InvalidArgumentError("not JSON: a number is too large for a double");
   }
-  return json;
 }
+
+Json SortedObject(std::initializer_list<JsonField<Json>> fields) { return ObjectOf(fields); }
+OrderedJson OrderedObject(std::initializer_list<JsonField<OrderedJson>> fields) { return ObjectOf(fields); }
 
 std::string DumpJson(const Json& json) { return Dump(json); }
 std::string DumpJson(const OrderedJson& json) { return Dump(json); }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/json_object.h"
 #include "lib/election/site_json.h"
 #include "lib/election/upgrade_json.h"
 
@@ -23,13 +24,13 @@ std::string EncodePersistentState(const PersistentState& m) {
   j["record_change"] = m.record_change;
   j["durability"] = ToString(m.durability);
   if (m.durability_asked.has_value())
-    j["durability_asked"] = {{"mode", ToString(m.durability_asked->durability)},
-                             {"configured", ToString(m.durability_asked->configured)}};
+    j["durability_asked"] = OrderedObject({{"mode", ToString(m.durability_asked->durability)},
+                                           {"configured", ToString(m.durability_asked->configured)}});
   j["cluster_id"] = m.cluster_id;
   j["known"] = m.known;
   PutSite(m.site, &j);
   PutUpgrade(m.upgrade, &j);
-  return j.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return DumpJson(j) + "\n";
 }
 
 namespace {

@@ -5,6 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/json.h"
+#include "lib/base/json_object.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
@@ -40,30 +41,30 @@ int64_t AdvertisedSeconds(const Record& record) {
 }
 
 OrderedJson ToJson(const Position& p) {
-  return {{"lineage", p.lineage}, {"offset", p.offset}, {"timeline", p.timeline}};
+  return OrderedObject({{"lineage", p.lineage}, {"offset", p.offset}, {"timeline", p.timeline}});
 }
 
 OrderedJson ToJson(const Member& m) {
-  OrderedJson out = {{"name", m.name},
-                     {"incarnation", m.incarnation},
-                     {"data_nonce", m.data_nonce},
-                     {"peer_address", m.peer_address},
-                     {"db_address", m.db_address},
-                     {"priority", m.priority}};
+  OrderedJson out = OrderedObject({{"name", m.name},
+                                   {"incarnation", m.incarnation},
+                                   {"data_nonce", m.data_nonce},
+                                   {"peer_address", m.peer_address},
+                                   {"db_address", m.db_address},
+                                   {"priority", m.priority}});
   if (m.no_failover) out["no_failover"] = true;
   if (m.db_tls_port != 0) out["db_tls_port"] = m.db_tls_port;
   return out;
 }
 
 OrderedJson ToJson(const HistoryEntry& h) {
-  return {{"epoch", h.epoch},
-          {"holder", h.holder},
-          {"reason", Cut(h.reason, kMaxReasonBytes)},
-          {"unix_ms", h.unix_ms}};
+  return OrderedObject({{"epoch", h.epoch},
+                        {"holder", h.holder},
+                        {"reason", Cut(h.reason, kMaxReasonBytes)},
+                        {"unix_ms", h.unix_ms}});
 }
 
 OrderedJson ToJson(const DurabilityRequest& d) {
-  return {{"mode", ToString(d.durability)}, {"configured", ToString(d.configured)}};
+  return OrderedObject({{"mode", ToString(d.durability)}, {"configured", ToString(d.configured)}});
 }
 
 template <typename T>
@@ -74,22 +75,22 @@ OrderedJson ToJsonArray(const std::vector<T>& items, size_t skip = 0) {
 }
 
 OrderedJson StateJson(const Record& r) {
-  OrderedJson out = {{"v", 1},
-                     {"cluster", r.cluster},
-                     {"cluster_id", r.cluster_id},
-                     {"holder_name", r.holder_name},
-                     {"epoch", r.epoch},
-                     {"base", r.base},
-                     {"change", r.change},
-                     {"lease_ms", LeaseMs(r)},
-                     {"durability", ToString(r.durability)}};
+  OrderedJson out = OrderedObject({{"v", 1},
+                                   {"cluster", r.cluster},
+                                   {"cluster_id", r.cluster_id},
+                                   {"holder_name", r.holder_name},
+                                   {"epoch", r.epoch},
+                                   {"base", r.base},
+                                   {"change", r.change},
+                                   {"lease_ms", LeaseMs(r)},
+                                   {"durability", ToString(r.durability)}});
   PutSyncSet(r, &out);
   out["members"] = ToJsonArray(r.members);
   if (r.paused) out["paused"] = true;
-  if (r.pending) out["pending"] = {{"id", r.pending->id}, {"target", r.pending->target}};
+  if (r.pending) out["pending"] = OrderedObject({{"id", r.pending->id}, {"target", r.pending->target}});
   if (!(r.release == Release{})) {
-    out["release"] = {
-        {"released", r.release.released}, {"complete", r.release.complete}, {"from", r.release.from}};
+    out["release"] = OrderedObject(
+        {{"released", r.release.released}, {"complete", r.release.complete}, {"from", r.release.from}});
     out["release"]["final"] = ToJson(r.release.final);
   }
   if (!r.failed_openings.empty()) out["failed_openings"] = r.failed_openings;
@@ -345,13 +346,13 @@ StateText EncodeState(const Record& record) {
 
 Document Encode(const Record& record, const StateText& state, int64_t unix_ms, int64_t acquire_unix_ms) {
   Document out;
-  const OrderedJson leader = {
-      {"holderIdentity", record.holder},
-      {"leaseDurationSeconds", AdvertisedSeconds(record)},
-      // Released: both times now, as client-go has it.
-      {"acquireTime", FormatUtcSeconds(record.holder.empty() ? unix_ms : acquire_unix_ms)},
-      {"renewTime", FormatUtcSeconds(unix_ms)},
-      {"leaderTransitions", record.epoch}};
+  const OrderedJson leader =
+      OrderedObject({{"holderIdentity", record.holder},
+                     {"leaseDurationSeconds", AdvertisedSeconds(record)},
+                     // Released: both times now, as client-go has it.
+                     {"acquireTime", FormatUtcSeconds(record.holder.empty() ? unix_ms : acquire_unix_ms)},
+                     {"renewTime", FormatUtcSeconds(unix_ms)},
+                     {"leaderTransitions", record.epoch}});
   out.leader = DumpJson(leader);
   out.renewal = absl::StrCat(record.renewal);
   const Json holder_back = Json::parse(std::string_view(out.leader), nullptr, /*allow_exceptions=*/false);

@@ -1,5 +1,6 @@
 #include "lib/election/site_json.h"
 
+#include "lib/base/json_object.h"
 #include "lib/base/result.h"
 #include "lib/election/successor_text.h"
 
@@ -8,14 +9,14 @@ namespace mainstay::election {
 void PutSite(const Site& site, OrderedJson* document) {
   if (site == Site{}) return;
   if (site.following) (*document)["v"] = kNewestFormat;
-  (*document)["site"] = {{"id", site.id},
-                         {"since", site.since},
-                         {"following", site.following},
-                         {"turn", site.turn},
-                         {"successor", SuccessorText(site)},
-                         {"end", site.end},
-                         {"confirmed", site.confirmed},
-                         {"superseded", site.superseded}};
+  (*document)["site"] = OrderedObject({{"id", site.id},
+                                       {"since", site.since},
+                                       {"following", site.following},
+                                       {"turn", site.turn},
+                                       {"successor", SuccessorText(site)},
+                                       {"end", site.end},
+                                       {"confirmed", site.confirmed},
+                                       {"superseded", site.superseded}});
 }
 
 absl::StatusOr<Site> ReadSite(const JsonView& document) {

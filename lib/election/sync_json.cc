@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/json_object.h"
 #include "lib/base/result.h"
 
 namespace mainstay::election {
@@ -29,7 +30,7 @@ void PutSyncSet(const Record& record, OrderedJson* document) {
   (*document)["freeze"] = hidden ? 0 : record.freeze;
   if (!record.start) return;
   OrderedJson& start = (*document)["start"];
-  start = {{"offset", record.start->offset}, {"former_base", record.start->former_base}};
+  start = OrderedObject({{"offset", record.start->offset}, {"former_base", record.start->former_base}});
   if (!hidden) return;
   start["voters"] = record.voters;
   start["freeze"] = record.freeze;

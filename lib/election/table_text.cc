@@ -3,6 +3,7 @@
 #include <set>
 #include <sstream>
 
+#include "lib/base/json_object.h"
 #include "lib/election/core_internal.h"
 #include "lib/election/table.h"
 
@@ -45,12 +46,12 @@ std::string TableAsText() {
 std::string TableAsJson() {
   nlohmann::ordered_json rows = nlohmann::ordered_json::array();
   for (const Row& row : Table())
-    rows.push_back({{"id", row.id},
-                    {"from", FromPhases(row)},
-                    {"when", row.when},
-                    {"sentence", row.sentence},
-                    {"to", Words(row.to)},
-                    {"quiet", row.quiet}});
+    rows.push_back(OrderedObject({{"id", row.id},
+                                  {"from", FromPhases(row)},
+                                  {"when", row.when},
+                                  {"sentence", row.sentence},
+                                  {"to", Words(row.to)},
+                                  {"quiet", row.quiet}}));
   return rows.dump(2) + "\n";
 }
 

@@ -1,5 +1,6 @@
 #include "lib/election/upgrade_json.h"
 
+#include "lib/base/json_object.h"
 #include "lib/base/result.h"
 #include "lib/election/site_json.h"
 
@@ -24,13 +25,13 @@ const char* ToString(Upgrade::Step step) {
 void PutUpgrade(const Upgrade& upgrade, OrderedJson* document) {
   if (upgrade == Upgrade{}) return;
   if (!upgrade.held.empty()) (*document)["v"] = kNewestFormat;
-  (*document)["upgrade"] = {{"step", ToString(upgrade.step)},
-                            {"from", upgrade.from},
-                            {"to", upgrade.to},
-                            {"former_id", upgrade.former_id},
-                            {"since", upgrade.since},
-                            {"end", upgrade.end},
-                            {"held", upgrade.held}};
+  (*document)["upgrade"] = OrderedObject({{"step", ToString(upgrade.step)},
+                                          {"from", upgrade.from},
+                                          {"to", upgrade.to},
+                                          {"former_id", upgrade.former_id},
+                                          {"since", upgrade.since},
+                                          {"end", upgrade.end},
+                                          {"held", upgrade.held}});
 }
 
 absl::StatusOr<Upgrade> ReadUpgrade(const JsonView& document) {

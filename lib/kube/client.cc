@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/base/json_object.h"
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
@@ -383,8 +384,8 @@ Result Client::Patch(const Resource& what, PatchType type, const Json& patch, co
 }
 
 Result Client::Delete(const Resource& what, const std::string& uid, const Call& call) {
-  Json options = {{"apiVersion", "v1"}, {"kind", "DeleteOptions"}};
-  if (!uid.empty()) options["preconditions"] = {{"uid", uid}};
+  Json options = SortedObject({{"apiVersion", "v1"}, {"kind", "DeleteOptions"}});
+  if (!uid.empty()) options["preconditions"] = SortedObject({{"uid", uid}});
   return Run({"DELETE", config_.path_prefix + ResourcePath(what), DumpJson(options), kJsonType},
              {"delete", what}, call);
 }

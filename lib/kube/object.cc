@@ -4,7 +4,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
 #include "lib/base/wall_clock.h"
@@ -153,7 +152,7 @@ std::string FormatMicroTime(int64_t unix_us) {
   const int64_t seconds = unix_us >= 0 ? unix_us / 1'000'000 : -((-unix_us + 999'999) / 1'000'000);
   std::string text = FormatUtcSeconds(seconds * 1000);
   text.pop_back();  // the Z
-  return absl::StrFormat("%s.%06dZ", text, unix_us - seconds * 1'000'000);
+  return absl::StrCat(text, ".", absl::Dec(unix_us - seconds * 1'000'000, absl::kZeroPad6), "Z");
 }
 
 }  // namespace mainstay::kube

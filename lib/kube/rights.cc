@@ -2,6 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/base/json_object.h"
 
 namespace mainstay::kube {
 namespace {
@@ -32,10 +33,14 @@ void AddRule(const Right& right, Error* error) {
 
 Json AccessReview(const Right& right) {
   const Resource& r = right.resource;
-  Json review = {{"apiVersion", "authorization.k8s.io/v1"}, {"kind", "SelfSubjectAccessReview"}};
-  review["spec"]["resourceAttributes"] = {{"verb", right.verb},   {"group", r.group},
-                                          {"resource", r.plural}, {"subresource", r.subresource},
-                                          {"namespace", r.ns},    {"name", r.name}};
+  Json review =
+      SortedObject({{"apiVersion", "authorization.k8s.io/v1"}, {"kind", "SelfSubjectAccessReview"}});
+  review["spec"]["resourceAttributes"] = SortedObject({{"verb", right.verb},
+                                                       {"group", r.group},
+                                                       {"resource", r.plural},
+                                                       {"subresource", r.subresource},
+                                                       {"namespace", r.ns},
+                                                       {"name", r.name}});
   return review;
 }
 

@@ -16,6 +16,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "lib/base/json.h"
+#include "lib/base/json_object.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
@@ -48,12 +49,12 @@ std::string SumOf(absl::string_view version, const Document& d) {
 }
 
 std::string EncodeFile(const std::string& version, const Document& d) {
-  return DumpJson(OrderedJson{{"format", kFormat},
-                              {"version", version},
-                              {"leader", d.leader},
-                              {"renewal", d.renewal},
-                              {"state", d.state},
-                              {"sum", SumOf(version, d)}}) +
+  return DumpJson(OrderedObject({{"format", kFormat},
+                                 {"version", version},
+                                 {"leader", d.leader},
+                                 {"renewal", d.renewal},
+                                 {"state", d.state},
+                                 {"sum", SumOf(version, d)}})) +
          "\n";
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "lib/base/json_object.h"
 #include "lib/base/strings.h"
 #include "lib/lease/kube/kube_store_lease.h"
 #include "lib/lease/kube/kube_store_object.h"
@@ -101,8 +102,8 @@ StoreAnswer CheckSize(const Document& d) {
 
 Json NewObject(const char* api_version, const char* kind, const kube::Resource& resource,
                const std::map<std::string, std::string>& labels) {
-  Json object = {{"apiVersion", api_version}, {"kind", kind}};
-  object["metadata"] = {{"name", resource.name}, {"namespace", resource.ns}};
+  Json object = SortedObject({{"apiVersion", api_version}, {"kind", kind}});
+  object["metadata"] = SortedObject({{"name", resource.name}, {"namespace", resource.ns}});
   if (!labels.empty()) object["metadata"]["labels"] = labels;
   return object;
 }

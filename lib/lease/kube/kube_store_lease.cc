@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "lib/base/json_object.h"
 #include "lib/base/log.h"
 #include "lib/base/wall_clock.h"
 
@@ -93,7 +94,7 @@ Json StateTexts::PatchFor(const std::string& key, const std::string& text) {
     data[dead] = nullptr;
   }
   data[key] = text;
-  Json patch = {{"data", std::move(data)}};
+  Json patch = SortedObject({{"data", std::move(data)}});
   if (has_former_labels_)
     for (const auto& [label, value] : former_labels_) patch["metadata"]["labels"][label] = nullptr;
   return patch;

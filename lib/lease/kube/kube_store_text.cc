@@ -74,13 +74,15 @@ int64_t NumberAt(const Json& lease, const char* field) {
   return n.ok() ? *n : 0;
 }
 
-// client-go's LeaseSpecToLeaderElectionRecord, in the bytes of its annotation.
+// client-go's LeaseSpecToLeaderElectionRecord, in the bytes of its annotation. An OrderedJson would be the only
+// one in the Kubernetes libraries, and so be slow to compile.
 std::string ForeignLeader(const Json& lease) {
-  return DumpJson(OrderedJson{{"holderIdentity", kube::TextAt(lease, "spec", nullptr, "holderIdentity")},
-                              {"leaseDurationSeconds", NumberAt(lease, "leaseDurationSeconds")},
-                              {"acquireTime", SecondsOf(lease, "acquireTime")},
-                              {"renewTime", SecondsOf(lease, "renewTime")},
-                              {"leaderTransitions", NumberAt(lease, "leaseTransitions")}});
+  const Json holder = kube::TextAt(lease, "spec", nullptr, "holderIdentity");
+  const Json acquired = SecondsOf(lease, "acquireTime"), renewed = SecondsOf(lease, "renewTime");
+  return absl::StrCat(R"({"holderIdentity":)", DumpJson(holder), R"(,"leaseDurationSeconds":)",
+                      NumberAt(lease, "leaseDurationSeconds"), R"(,"acquireTime":)", DumpJson(acquired),
+                      R"(,"renewTime":)", DumpJson(renewed), R"(,"leaderTransitions":)",
+                      NumberAt(lease, "leaseTransitions"), "}");
 }
 
 }  // namespace

@@ -6,6 +6,8 @@
 
 #include <random>
 
+#include "lib/base/json_object.h"
+
 namespace mainstay {
 namespace {
 
@@ -31,6 +33,18 @@ TEST(ParseJson, SaysWhereItIsWrong) {
                           "\"\xff\"", "NaN", "1e999", "// x\n1"}) {
     EXPECT_FALSE(ParseJson(bad, 100).ok()) << bad;
   }
+}
+
+TEST(ParseJson, SaysThatANumberIsTooLarge) {
+  EXPECT_THAT(Message(ParseJson("[1e999]", 100).status()), HasSubstr("a number is too large"));
+}
+
+TEST(JsonObjects, AreWhatBracesMake) {
+  const std::vector<std::string> pair = {"x", "y"};
+  EXPECT_EQ(DumpJson(OrderedObject({{"b", UINT64_MAX}, {"a", pair}, {"c", OrderedObject({})}})),
+            R"({"b":18446744073709551615,"a":["x","y"],"c":{}})");
+  EXPECT_EQ(DumpJson(SortedObject({{"b", "text"}, {"a", SortedObject({{"one", true}})}})),
+            R"({"a":{"one":true},"b":"text"})");
 }
 
 TEST(ParseJson, SurvivesNoise) {
