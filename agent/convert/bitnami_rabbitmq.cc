@@ -1,5 +1,6 @@
 // The values of Bitnami's rabbitmq.
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "agent/convert/bitnami.h"
 #include "agent/convert/settings.h"
@@ -19,7 +20,6 @@ clustering.rebalance | differs | the leaders of queues are always rebalanced aft
 clustering.forceBoot | no | a broker that starts without the others can lose messages
 queue_leader_locator queue_master_locator | text | rabbitmq.parameters.
 logs | skip | the agent writes the log to its output
-ulimitNofiles | no | the container runtime sets the limit
 maxAvailableSchedulers onlineSchedulers | no | the chart sets the arguments of Erlang
 communityPlugins | no | nothing is downloaded; name an image that has the plugins
 initScripts* | no | mainstay-shim starts the server; declare users and queues in rabbitmq.topology
@@ -73,6 +73,20 @@ void BitnamiDefinitions(Conversion* c, Field load) {
   for (const View field : {"enabled", "file"}) Accept(load[field], "rabbitmq.definitionsSecret");
 }
 
+// Call after extraEnvVars was taken, which replaces the list.
+void BitnamiOpenFiles(Conversion* c, Field limit) {
+  constexpr int64_t kShimDefault = 65536, kShimMaximum = 16777216;
+  if (!limit || c->IsTemplate(limit)) return;
+  int64_t files = 0;
+  if (!absl::SimpleAtoi(limit.text(), &files) || files > kShimMaximum)
+    return Refuse(limit, "set MAINSTAY_SHIM_OPEN_FILES in rabbitmq.extraEnv to a number up to 16777216");
+  if (files <= kShimDefault)
+    return Skip(limit, "mainstay-shim raises the limit of open files to at least 65536");
+  c->values.At("rabbitmq.extraEnv")
+      .Append(Node::Map({{"name", "MAINSTAY_SHIM_OPEN_FILES"}, {"value", absl::StrCat(files)}}));
+  Accept(limit, "MAINSTAY_SHIM_OPEN_FILES in rabbitmq.extraEnv");
+}
+
 }  // namespace
 
 void FromBitnamiRabbitmq(Conversion* c) {
@@ -105,6 +119,7 @@ void FromBitnamiRabbitmq(Conversion* c) {
   KeepDefaultServiceName(c, "service.client");
   c->Apply(root, kBitnamiRabbitmqRules);
   BitnamiPods(c, root, "micro");
+  BitnamiOpenFiles(c, root["ulimitNofiles"]);
   BitnamiEnd(c);
 }
 

@@ -64,7 +64,8 @@ Agent::Agent(const LoadedConfig& loaded, ConfigSource source, LogRelay::NewParse
       log_parser_(std::move(log_parser)),
       config_watch_(WatchedFiles(source_, config_)),
       servers_(std::make_unique<Servers>()),
-      volume_growth_(&config_, [this] { loop_.Post([this] { CheckResources(); }); }) {}
+      volume_growth_(&config_, [this] { loop_.Post([this] { CheckResources(); }); }),
+      open_files_(&loop_, &resources_, [this] { CheckResources(); }) {}
 
 Agent::~Agent() = default;
 
@@ -137,6 +138,7 @@ void Agent::Serve() {
   Every(kConfigPollInterval, [this] { PollConfigFiles(); });
   CheckResources();
   Every(kResourceCheckInterval, [this] { CheckResources(); });
+  Every(OpenFilesWatch::kInterval, [this] { open_files_.Poll(volume_worker_.get(), config_.shim_socket); });
   loop_.Run();
 }
 

@@ -23,6 +23,7 @@
 #include "agent/runtime/base/process.h"
 #include "agent/runtime/base/resource_warnings.h"
 #include "agent/runtime/base/worker.h"
+#include "agent/runtime/open_files_watch.h"
 #include "agent/runtime/outputs.h"
 #include "agent/runtime/secret_files.h"
 #include "agent/runtime/volume_growth.h"
@@ -65,7 +66,7 @@ class Agent {
   virtual void OnReload(const ConfigChange* change) = 0;
   // The thread that saves the accepted configuration; a slow disk must not hold up the loop.
   virtual Worker* config_worker() { return volume_worker_.get(); }
-  // Every 30 s, and when a volume has grown or cannot; calls MeasureResources.
+  // Every 30 s, and when another check has changed `resources_` or a volume; calls MeasureResources.
   virtual void CheckResources() = 0;
   // The first SIGTERM or SIGINT. Calls BeginShutdown, and then, or later, Exit.
   virtual void Shutdown() = 0;
@@ -120,6 +121,7 @@ class Agent {
   std::unique_ptr<Servers> servers_;
   SecretFiles secret_files_;
   VolumeGrowth volume_growth_;
+  OpenFilesWatch open_files_;
   bool running_ = false, stopping_ = false;
   int exit_code_ = kExitStopped;
 };

@@ -149,7 +149,10 @@ void Shim::StartDatabase(int peer, uint32_t seq, const wire::Start& request) {
   if (pipe2(fds, O_CLOEXEC) != 0) return refuse(Code::kExec, errno);
   const pid_t self = getpid();
   const pid_t pid = fork();
-  if (pid == 0) ExecDatabase(*options_, mode_, self, request.kind, fds[1], null_, log_);
+  if (pid == 0) {
+    files_gauge_.NoteServer();
+    ExecDatabase(*options_, mode_, self, request.kind, fds[1], null_, log_);
+  }
   const int error = errno;
   close(fds[1]);
   if (pid < 0) {

@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/shim/open_files.h"
+
 namespace mainstay::shimd {
 namespace {
 
@@ -17,6 +19,19 @@ bool KeepsEnvironment(char** environ_in) {
     if (strcmp(*e, "MAINSTAY_SHIM_KEEP_ENV=1") == 0) return true;
   }
   return false;
+}
+
+// No option either, for the same reason. 0: not set.
+uint64_t WantedOpenFiles(char** environ_in) {
+  constexpr char kVariable[] = "MAINSTAY_SHIM_OPEN_FILES=";
+  int64_t wanted = 0;
+  for (char** e = environ_in; *e != nullptr; ++e) {
+    if (strncmp(*e, kVariable, sizeof kVariable - 1) != 0) continue;
+    const char* value = *e + sizeof kVariable - 1;
+    if (*value != 0 && !ParseNumber(value, 256, 16777216, &wanted))
+      Die("MAINSTAY_SHIM_OPEN_FILES: expected a number from 256 to 16777216, not ", value);
+  }
+  return static_cast<uint64_t>(wanted);
 }
 
 bool IsHome(const char* variable) { return strncmp(variable, "HOME=", 5) == 0; }
@@ -87,6 +102,19 @@ bool BeginsWithOneOf(const char* text, const char* const* list, size_t n) {
   return false;
 }
 
+// Each connection also takes one of Erlang's ports, so more open files alone would admit no more clients.
+void AddErlangPorts(Options* o) {
+  constexpr char kVariable[] = "ERL_MAX_PORTS=";
+  if (o->open_files <= kLeastOpenFiles) return;
+  for (size_t i = 0; i < o->env_count; ++i) {
+    if (strncmp(o->env[i], kVariable, sizeof kVariable - 1) == 0) return;
+  }
+  static char variable[40];
+  char number[24];
+  Text(variable, sizeof variable).Add(kVariable).Add(Decimal(static_cast<int64_t>(o->open_files), number));
+  AddEnv(variable, o);
+}
+
 // rabbitmq-server reads everything except its parameters from the environment. The variables that Mainstay
 // owns come last and are never inherited. They put its files beside the data directory, whose parent is HOME
 // and holds the Erlang cookie.
@@ -126,6 +154,7 @@ void MakeRabbitEnvironment(char** environ_in, Options* o) {
     AddEnv(*e, o);
   }
   if (!have_path) AddEnv(path, o);
+  AddErlangPorts(o);
   for (size_t i = 0; i < o->set_count; ++i) {
     if (!Text(sets[i], sizeof sets[i]).Add("RABBITMQ_").Add(o->sets[i]).ok())
       Die("--set: too long: ", o->sets[i]);
@@ -173,6 +202,7 @@ bool MayBeServerOf(const char* data_dir, const char* pid) {
 }  // namespace
 
 void MakeEnvironment(char** environ_in, Options* o) {
+  o->open_files = WantedOpenFiles(environ_in);
   if (o->engine == Engine::kRabbitmq) {
     MakeRabbitEnvironment(environ_in, o);
   } else {

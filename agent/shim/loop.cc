@@ -56,6 +56,7 @@ void Shim::SetUp() {
   event.data.u64 = Tag(Source::kSignals);
   epoll_ctl(epoll_, EPOLL_CTL_ADD, signals_, &event);
   if (log_ < 0) OpenLog();
+  files_gauge_.SetUp();
   deadline_.set_horizon(options_->horizon);
 }
 

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "agent/shim/image.h"
+#include "agent/shim/open_files.h"
 #include "agent/shim/options.h"
 #include "agent/shim/procs.h"
 #include "agent/shim/shim.h"
@@ -27,6 +28,7 @@ int main(int argc, char** argv) {
   ReadOptions(argc, argv, environ, &g_options);
   FindPrograms(&g_options);
   FindMajors(&g_options);
+  SetOpenFilesLimit(g_options.open_files);
   const uint32_t oom = ProtectFromOom();
   const auto mode = EnterMode(g_options.mode);
   TouchStack();

@@ -47,7 +47,9 @@ constexpr const char* kUsage =
     "  --install DIR             put a copy of this program into DIR and exit (for a pod's init container)\n"
     "  --options FILE            read options from FILE, one 'NAME VALUE' per line, # for comments; may be "
     "given once\n"
-    "  --version, --help\n";
+    "  --version, --help\n"
+    "The variable MAINSTAY_SHIM_OPEN_FILES sets the database's limit of open files (default: at least "
+    "65536).\n";
 
 char g_file[4096];
 char g_parent[1024];

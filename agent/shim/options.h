@@ -41,6 +41,7 @@ struct Options {
   int64_t stop_timeout = 60 * kSecond;
   int64_t term_wait = 0;
   int64_t horizon = 600 * kSecond;
+  uint64_t open_files = 0;  // MAINSTAY_SHIM_OPEN_FILES; 0: not set
   // The user that runs the database and its tools. `drop`: the shim is root and switches to that user.
   bool drop = false;
   uid_t uid = 0;

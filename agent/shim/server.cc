@@ -197,6 +197,7 @@ bool Shim::Dispatch(int index, const wire::Header& header, const char* payload) 
            same;
   }
   if (!peers_[index].hello) return false;
+  if (header.verb == wire::kOpenFiles) return header.length == 0 && DispatchOpenFiles(index, header.seq);
   switch (header.verb) {
     case Verb::kState:
       return header.length == 0 && DispatchState(index, header.seq);
@@ -276,6 +277,18 @@ bool Shim::DispatchState(int index, uint32_t seq) {
   SampleCpu(BootNow());
   FillState(&state);
   return Reply(index, seq, wire::Code::kOk, &state, sizeof state);
+}
+
+// Repeats the last result to a client that asks too often, and when the deadline is near.
+bool Shim::DispatchOpenFiles(int index, uint32_t seq) {
+  const int64_t now = BootNow();
+  if (db_.pid == 0 || db_.exec_fd >= 0) {
+    db_.open_files = {};
+  } else if (now >= db_.measure_files_at && !deadline_.Due(now + 100 * kMilli)) {
+    db_.open_files = files_gauge_.Measure();
+    db_.measure_files_at = now + 100 * kMilli;
+  }
+  return Reply(index, seq, wire::Code::kOk, &db_.open_files, sizeof db_.open_files);
 }
 
 // Tells a server that computes from one that stands still; the agent cannot see the process from its own

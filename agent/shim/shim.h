@@ -12,6 +12,7 @@
 
 #include "agent/shim/deadline.h"
 #include "agent/shim/logs.h"
+#include "agent/shim/open_files.h"
 #include "agent/shim/options.h"
 #include "lib/shim/wire/wire.h"
 
@@ -61,6 +62,8 @@ struct Database {
   wire::Cause cause = wire::Cause::kUnasked;
   int status = 0;
   int64_t exited_at = 0;
+  wire::OpenFiles open_files{};
+  int64_t measure_files_at = 0;  // not before
 };
 
 struct ToolRun {
@@ -139,6 +142,7 @@ class Shim {
   bool DispatchArm(int index, const wire::Header& header, const char* payload);
   bool DispatchDisarm(int index, const wire::Header& header, const char* payload);
   bool DispatchKill(int index, const wire::Header& header, const char* payload);
+  bool DispatchOpenFiles(int index, uint32_t seq);
   void SampleCpu(int64_t now);
   void FillState(wire::State* out) const;
   bool Reply(int index, uint32_t seq, wire::Code code, const void* payload = nullptr, size_t size = 0);
@@ -165,6 +169,7 @@ class Shim {
   };
   CpuSample cpu_;        // of the database's main process
   CpuSample cpu_asked_;  // at the last request, which may have come too soon for a verdict
+  OpenFilesGauge files_gauge_;
 
   Deadline deadline_{0};
   bool fencing_ = false;

@@ -87,6 +87,9 @@ MAINSTAY_PROBLEM(kWalSpace, "member.wal-space", kDisk, kWarning, kPeriodic,
 MAINSTAY_PROBLEM(kVolumeGrowth, "member.volume-growth", kDisk, kWarning, kPeriodic,
     "A volume cannot grow",
     "Check its claim, its storage class and the limit in `volumes`.")
+MAINSTAY_PROBLEM(kOpenFiles, "member.open-files", kDatabase, kWarning, kLasting,
+    "The server is near its limit of open files",
+    "Close leaked connections, or raise the limit with `MAINSTAY_SHIM_OPEN_FILES` or `LimitNOFILE`.")
 MAINSTAY_PROBLEM(kCertificateExpiry, "member.certificate-expiry", kCertificate, kWarning, kPeriodic,
     "A certificate expires soon, or has expired",
     "Renew it. If a chart generated it, see why the CronJob CLUSTER-renew fails.")

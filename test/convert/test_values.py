@@ -280,6 +280,15 @@ class Bitnami(Case):
             "image/tag": "3.13-management", "podAntiAffinity": "none", "rabbitmq/definitionsSecret": {"name": "jobs-definitions", "key": "load_definition.json"},
             "rabbitmq/parameters/vm_memory_high_watermark.absolute": "512MiB", "rabbitmq/additionalPlugins": ["rabbitmq_management", "rabbitmq_shovel"]})
 
+    def test_rabbitmq_keeps_its_limit_of_open_files(self):
+        broker = "{clustering: {enabled: true}, extraEnvVars: [{name: TZ, value: UTC}], ulimitNofiles: %s}"
+        zone = {"name": "TZ", "value": "UTC"}
+        self.holds(convert(broker % '"200000"'), {"rabbitmq/extraEnv": [zone, {"name": "MAINSTAY_SHIM_OPEN_FILES", "value": "200000"}]})
+        usual = convert(broker % "65535")
+        self.holds(usual, {"rabbitmq/extraEnv": [zone]})
+        self.assertRegex(usual.report, "not needed +ulimitNofiles: mainstay-shim raises")
+        self.refused(convert(broker % "unlimited"), "ulimitNofiles")
+
     def test_keys_of_earlier_charts(self):
         self.holds(convert("{postgresqlUsername: old, postgresqlDatabase: old, replication: {enabled: true, readReplicas: 2}, persistence: {size: 3Gi}}"),
                    {"instances": 3, "persistence/size": "3Gi", "postgresql/databases": {"old": {"owner": "old"}}})

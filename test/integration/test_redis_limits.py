@@ -101,6 +101,22 @@ class OpenFiles(Limits):
         self.c.wait("it is cleared", lambda: not reported(), BOUND, 0.5)
 
 
+class NearTheLimitOfOpenFiles(Limits):
+    OPTIONS = {"n": 1, "profile": "default", "parameters": {"save": ""}}
+
+    def test_status_warns_while_clients_are_still_accepted(self):
+        p, held = self.c.primary(), []
+        self.addCleanup(lambda: [leave(session) for session in held])
+        subprocess.run(["prlimit", f"--pid={p.server_pid()}", "--nofile=400:400"], user=self.c.user, group=os.stat(p.home).st_gid, check=True, timeout=30)
+        held += [Resp(p.pg_port) for _ in range(330)]
+        self.warns(p, "limit of 400 open files")
+        self.warns(p, "raise the hard limit")
+        self.assertEqual(held[-1]("SET", "x", "1"), "OK")
+        while held:
+            leave(held.pop())
+        self.c.wait("it is cleared", lambda: all(problem["id"] != "member.open-files" for problem in p.status().get("problems", [])), BOUND, 0.5)
+
+
 class LastCopy(Limits):
     OPTIONS = {"n": 1, "profile": "fast", "parameters": {"save": ""}}
 

@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from database_cases import *  # noqa: E402,F403
 from fence_cases import *  # noqa: E402,F403
 from log_cases import *  # noqa: E402,F403
+from open_files_cases import OpenFiles  # noqa: E402,F401
 from shimcase import Case  # noqa: E402
 from socket_cases import *  # noqa: E402,F403
 

@@ -11,7 +11,8 @@ for p in "$plugins"/*; do
   esac
 done
 ask() {
-  timeout 40 erl -noinput -boot start_clean "$@" -eval '
+  # Erlang sizes its port table by the limit of open files, which takes 2 GB where a node allows a billion.
+  ERL_MAX_PORTS=1024 timeout 40 erl -noinput -boot start_clean "$@" -eval '
     {ok, Secret} = file:read_file("/etc/mainstay/user/password"),
     {ok, _} = application:ensure_all_started(amqp_client),
     {ok, At} = amqp_uri:parse("amqp://" ++ os:getenv("BROKER") ++ "/{{ include "rabbitmq.vhostInUri" . }}"),
