@@ -17,6 +17,12 @@ void AddBrokerRisks(const Cluster& cluster, problem::List* out) {
         {known.own->broker().state() == "blocked" ? &problem::kBrokerBlocked : &problem::kUnhealthy, name,
          absl::StrCat(name, " is not healthy: ", known.own->broker().sentence())});
   }
+  // Only the maintenance leader examines the queues, and the others may name one that has restarted since.
+  const auto leader = cluster.members.find(cluster.leader);
+  if (leader != cluster.members.end() && leader->second.own != nullptr &&
+      leader->second.own->leader() != cluster.leader)
+    out->push_back({&problem::kQueuesUnknown, cluster.leader,
+                    "the maintenance leader is changing, so the state of the queues is not known", true});
 }
 
 // Replicas that stream may still be unable to take over, for example until they are synchronous.

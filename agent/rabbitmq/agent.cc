@@ -256,9 +256,9 @@ void RabbitAgent::Changed() {
   loader_->OnNode();
   UpdateLoading();
   validator_->OnNode(*node_->View());
-  const std::string key =
-      absl::StrCat(ViewKey(*node_->View()), maintenance_->ShownKey(),
-                   forwarder_->Warnings(*node_->View()).size(), "|", LoggedProblems().size());
+  const std::string key = absl::StrCat(ViewKey(*node_->View()), maintenance_->ShownKey(),
+                                       forwarder_->Warnings(*node_->View()).size(), "|",
+                                       LoggedProblems().size(), "|", resources_.Problems().size());
   if (key == shown_key_ && loop_.Now() - shown_at_ < kShowEvery) return;
   shown_key_ = key;
   Show();
@@ -277,6 +277,8 @@ void RabbitAgent::Show() {
   restorer_->AddProblems(&view.problems);
   view.broker = std::make_shared<const rpc::BrokerView>(std::move(broker));
   problem::Append(&view.problems, definitions_manager_->Risks());
+  // They are the same on all members.
+  if (maintenance_->Leads()) problem::Append(&view.problems, UpgradeRisks(*node));
   problem::Append(&view.problems, forwarder_->Warnings(*node));
   problem::Append(&view.problems, LoggedProblems());
   problem::AddAll(&view.problems, problem::kDefinitionsLoad, loader_->Warnings());

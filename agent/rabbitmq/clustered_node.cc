@@ -28,6 +28,8 @@ constexpr Duration kAct = milliseconds(3500);
 constexpr Duration kShortestLease = milliseconds(10000);
 // Time to release the lock and finish a call in flight.
 constexpr Duration kEnd = std::chrono::seconds(5);
+// The leader examines the cluster every second. After this long, a member may have restarted unseen.
+constexpr Duration kExaminedLately = std::chrono::seconds(10);
 
 lease::ElectorOptions ElectorOf(const Config& config) {
   lease::ElectorOptions o;
@@ -113,6 +115,30 @@ std::vector<std::string> WorkSentences(const MaintainerStatus& s) {
   return out;
 }
 
+// Risks and no warnings, since all of this is usual during maintenance. None has a grace period: a script takes the
+// next member down the moment that the check passes.
+problem::List StopRisks(const MaintainerStatus& s, const std::string& self, MonoTime now) {
+  problem::List out;
+  const auto unsafe = [&out](const std::string& why) {
+    if (!why.empty())
+      problem::Add(&out, problem::kUnsafeToStop, absl::StrCat("take no other member down yet: ", why));
+  };
+  // The leader learns of a request only at its next poll.
+  if (!s.requested.empty())
+    unsafe(
+        absl::StrCat("a ", s.requested == "anew" ? "reinit" : s.requested, " of ", self, " was requested"));
+  // After a restart of the agent, the lock may still name this member although it does not lead.
+  if (!s.leading && s.leader != self) return out;
+  if (!s.leading || s.examined_at.is_past() || now - s.examined_at > kExaminedLately) {
+    problem::AddUnknown(&out, problem::kQueuesUnknown,
+                        "the maintenance leader has not examined the members and queues lately");
+    return out;
+  }
+  unsafe(s.stop_obstacle);
+  problem::AddUnknown(&out, problem::kQueuesUnknown, s.queue_doubt);
+  return out;
+}
+
 ClusteredNode::ClusteredNode(const Config& config, Parts parts)
     : config_(config), parts_(std::move(parts)), session_(ClientOf(config.rabbitmq)) {}
 
@@ -175,7 +201,6 @@ void ClusteredNode::OnNode(const NodeView& view) {
   if (trouble.empty() && !maintainer_->Facts().ok())
     trouble = "its thread does not return; check the volumes of the data and the lock";
   trouble_.Add(std::move(trouble), now);
-  queue_doubt_.Add(s.queue_doubt, now);
   unknown_data_ = s.own_row == rabbitmq::cluster::kWaitsBesideUnknownData ? s.own_sentence : "";
   node_->SetWaitingForCluster(s.own_row == rabbitmq::cluster::kWaitsBesideUnknownData ||
                               (view.blank && absl::StartsWith(s.own_row, "wait.")));
@@ -311,14 +336,15 @@ void ClusteredNode::FillStatus(rpc::StatusView* view) {
     const bool unusable = absl::c_linear_search(s.unusable_queues, finding);
     rpc::Warn(view, unusable ? problem::kQueuesUnusable : problem::kClusterFinding, finding);
   }
-  // A risk and no warning: after a restart, replicas may need minutes.
-  problem::AddUnknown(&view->problems, problem::kQueuesUnknown, queue_doubt_.Lasting());
+  problem::Append(&view->problems, StopRisks(s, config_.name, parts_.loop->Now()));
 }
 
 std::string ClusteredNode::ShownKey() const {
   if (maintainer_ == nullptr) return "";
   const MaintainerStatus s = maintainer_->Status();
-  std::string key = absl::StrCat(s.leading, s.leader, Warnings().size(), queue_doubt_.Lasting().empty(), ";");
+  std::string key = absl::StrCat(s.leading, s.leader, Warnings().size(), ";");
+  for (const problem::Problem& p : StopRisks(s, config_.name, parts_.loop->Now()))
+    absl::StrAppend(&key, p.detail, ";");
   for (const std::string& w : WorkSentences(s)) absl::StrAppend(&key, w, ";");
   return key;
 }

@@ -71,12 +71,15 @@ class ClusteredNode : public Maintenance {
   NodeControl* node_ = nullptr;
   std::string not_started_, members_refused_;  // warnings
   std::string unknown_data_;
-  problem::FailureStreak trouble_, queue_doubt_;
+  problem::FailureStreak trouble_;
   std::function<void()> may_stop_;  // set while the container terminates and its broker still runs
 };
 
 // Status lines about ongoing maintenance: repair, restart, removal, this member's own step, and problems.
 std::vector<std::string> WorkSentences(const rabbitmq::cluster::MaintainerStatus& status);
+// Why it is not safe to take the next member down, as far as the member `self` can tell.
+problem::List StopRisks(const rabbitmq::cluster::MaintainerStatus& status, const std::string& self,
+                        MonoTime now);
 
 }  // namespace mainstay::agent
 

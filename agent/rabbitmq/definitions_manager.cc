@@ -71,7 +71,6 @@ struct DefinitionsManager::Result {
   std::optional<rabbitmq::UpkeepReport> report;
   std::optional<rabbitmq::Backup> backup;
   bool backups_gone = false;
-  std::optional<std::vector<std::string>> flags_off;
 };
 
 DefinitionsManager::DefinitionsManager(const Config& config, Parts parts)
@@ -131,7 +130,6 @@ DefinitionsManager::Result DefinitionsManager::OfTopology(const Job& job, bool a
                          absl::StrCat(job.config.topology_file, ": ", report.status().message()))
                    : report.status();
   if (!report.ok()) return out;
-  if (auto off = declarer.FlagsOff(); off.ok()) out.flags_off = *std::move(off);
   const std::string repaired = apply ? absl::StrCat("repaired ", report->done.size(), "; ") : "";
   out.answer = {AdminStatus::kDone,
                 report->drift.empty()
@@ -166,7 +164,6 @@ DefinitionsManager::Result DefinitionsManager::OfBackup(const Job& job) {
   auto kept = rabbitmq::KeepBackup(c.backup_dir, *definitions, UnixMillis(), c.backup_keep);
   out.status = kept.status();
   if (!kept.ok()) return out;
-  if (auto off = declarer.FlagsOff(); off.ok()) out.flags_off = *std::move(off);
   out.answer = {AdminStatus::kDone, absl::StrCat("saved to ", kept->path)};
   out.backup = *std::move(kept);
   return out;
@@ -207,7 +204,6 @@ DefinitionsManager::Result DefinitionsManager::OfFlags(const Job& job, bool enab
                 off->empty() ? "all stable feature flags are enabled"
                              : absl::StrCat(off->size(), " feature flags are disabled"),
                 *off};
-  out.flags_off = *std::move(off);
   return out;
 }
 
@@ -240,7 +236,7 @@ void DefinitionsManager::BackUp(Done done) {
 void DefinitionsManager::OnNode() {
   const bool configured =
       !config_.topology_file.empty() || !config_.backup_dir.empty() || uploader_.configured();
-  if (ended_ || (!configured && !flags_off_)) return;
+  if (ended_ || !configured) return;
   if (!parts_.leads()) return Forget();
   if (!parts_.node->View()->health.ready.ok) return;
   if (!parts_.awaits_restore()) uploader_.Poll();
@@ -258,7 +254,6 @@ void DefinitionsManager::OnNode() {
 // Clears all results: the new leader reports its own.
 void DefinitionsManager::Forget() {
   uploader_.Forget();
-  flags_off_.reset();
   ForgetTopology();
   ForgetBackup();
 }
@@ -328,7 +323,6 @@ void DefinitionsManager::Ended(const Result& r, const Done& done) {
           {{"error", r.status}});
   }
   if (topology && !r.status.ok()) drift_.reset();
-  if (r.flags_off) flags_off_ = r.flags_off;
   if (r.backups_gone) backup_unix_ms_.reset();
   if (r.backup) backup_unix_ms_ = r.backup->unix_ms;
   if (r.report) {

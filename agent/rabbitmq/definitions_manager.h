@@ -78,7 +78,6 @@ class DefinitionsManager : public Part {
 
   // Latest results; cleared when this member stops being the leader.
   std::optional<std::vector<std::string>> drift_;
-  std::optional<std::vector<std::string>> flags_off_;
   std::optional<int64_t> backup_unix_ms_;
   size_t declared_ = 0;
   std::vector<std::string> notes_;

@@ -31,8 +31,8 @@ void DefinitionsManager::Fill(rpc::BrokerView* view) const {
     out.push_back(absl::StrCat("backup: definitions as of ", FormatUtcSeconds(*backup_unix_ms_), " in ",
                                config_.backup_dir));
   uploader_.AddLines(&out);
-  if (flags_off_ && !flags_off_->empty())
-    out.push_back(absl::StrCat("feature flags that are off: ", absl::StrJoin(*flags_off_, ", "),
+  if (const auto node = parts_.node->View(); node->upgrade && !node->upgrade->flags_off.empty())
+    out.push_back(absl::StrCat("feature flags that are off: ", absl::StrJoin(node->upgrade->flags_off, ", "),
                                "; after an upgrade of all members: `mainstay broker flags --enable`"));
 }
 
@@ -74,7 +74,8 @@ void DefinitionsManager::WriteMetrics(metrics::Writer& w) const {
   const std::optional<int64_t> newest = uploader_.configured() ? uploader_.newest_ms() : backup_unix_ms_;
   if (leads && newest) w.Sample(std::max(0.0, static_cast<double>(UnixMillis() - *newest) / 1000));
   w.Family("mainstay_rabbitmq_feature_flags_off", Type::kGauge, "Stable feature flags that are not enabled.");
-  if (leads && flags_off_) w.Sample(static_cast<double>(flags_off_->size()));
+  if (const auto node = parts_.node->View(); leads && node->upgrade)
+    w.Sample(static_cast<double>(node->upgrade->flags_off.size()));
 }
 
 }  // namespace mainstay::agent

@@ -10,7 +10,7 @@ MAINSTAY_PROBLEM(kBrokerFinding, "rabbitmq.node-finding", kDatabase, kWarning, k
     "Follow the sentence.")
 MAINSTAY_PROBLEM(kBrokerStartsFail, "rabbitmq.starts-fail", kMember, kWarning, kLasting,
     "The starts of a cluster's broker keep failing",
-    "Check the settings and the volume. If the error shows damaged data, run `mainstay reinit` for this member.")
+    "Check the settings and the volume. If the error names feature flags, return to the former version. If it shows damaged data, run `mainstay reinit` for this member.")
 MAINSTAY_PROBLEM(kBrokerErrors, "rabbitmq.client-errors", kDatabase, kWarning, kLasting,
     "The broker keeps failing clients because of its limits, its resources or I/O",
     "Find the errors in the broker's log, and check the volume and the limits.")
@@ -59,6 +59,15 @@ MAINSTAY_PROBLEM(kQueuesUnusable, "rabbitmq.queues-unusable", kQueues, kRisk, kL
 MAINSTAY_PROBLEM(kQueuesUnknown, "rabbitmq.queues-in-doubt", kOther, kRisk, kLasting,
     "It is not certain that all queue replicas work",
     "Wait, since replicas may need minutes after a restart.")
+MAINSTAY_PROBLEM(kUnsafeToStop, "rabbitmq.unsafe-to-stop", kMember, kRisk, kLasting,
+    "A repair, restart or removal is under way, or a member or replica is missing",
+    "Take no member down until this has ended; `mainstay status` shows the progress.")
+MAINSTAY_PROBLEM(kFeatureFlagsOff, "rabbitmq.feature-flags", kOther, kRisk, kLasting,
+    "Stable feature flags are off, so the next version of RabbitMQ may not start",
+    "Run `mainstay broker flags --enable`, which rules out a return to the former version.")
+MAINSTAY_PROBLEM(kDeprecatedFeatures, "rabbitmq.deprecated-features", kOther, kRisk, kLasting,
+    "The cluster uses a feature that the next version of RabbitMQ refuses or ignores",
+    "Replace the feature before the upgrade, or silence this if no upgrade is planned.")
 MAINSTAY_PROBLEM(kBrokerRefusesSetting, "rabbitmq.setting-refused", kSettings, kWarning, kLasting,
     "The broker refuses a setting",
     "Correct the setting that is named.")

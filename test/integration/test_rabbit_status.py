@@ -1,9 +1,11 @@
 #!/usr/bin/python3
 """`mainstay status --check=all` beside real RabbitMQ nodes: it fails, with the cause, while clients are turned away or the next start would differ
 from what runs, and passes again when the cause has gone. The Erlang cookie is changed without a restart."""
+import contextlib
 import glob
 import json
 import os
+import resource
 import shutil
 import signal
 import unittest
@@ -71,6 +73,23 @@ class OneNode(unittest.TestCase):
         os.unlink(self.backups)
         b.node.ctl("set_permissions", "-p", "/", USER, *EVENT_RIGHTS)
 
+    def test_a_deprecated_feature_that_the_next_version_refuses(self):
+        b = self.beside
+        version = b.status()["database"]["version"]
+        if version.startswith("3.13."):
+            b.node.ctl("set_policy", "mirrored", "^none$", '{"ha-mode": "all"}')
+            b.wait_told("rabbitmq.deprecated-features", "policies mirror classic queues (1)")
+            b.node.ctl("clear_policy", "mirrored")
+        elif version.startswith("4.2."):
+            with pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, b.node.port)) as connection:
+                channel = connection.channel()
+                channel.queue_declare("replies", exclusive=True)
+                channel.queue_declare("transient")
+                b.wait_told("rabbitmq.deprecated-features", "neither durable nor exclusive (1)")
+                channel.queue_delete("transient")
+        else:
+            self.skipTest(f"the version after {version} refuses nothing that can be seen")
+
     def test_a_virtual_host_that_does_not_start(self):
         b = self.beside
         publish(b)
@@ -94,6 +113,77 @@ class OneNode(unittest.TestCase):
         b.node.ctl("restart_vhost", "-p", "/")
         wait("it is ready", lambda: b.get("/readyz")[0] == 200)
         publish(b)
+
+
+class OpenFiles(unittest.TestCase):
+    """Started with the soft limit that containerd 2 gives."""
+
+    def test_more_clients_than_the_inherited_limit_and_a_warning_before_the_new_one(self):
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+        scratch = procs.Scratch(prefix="mainstay-rabbit-")
+        self.addCleanup(scratch.close)
+        servers = Servers(scratch, 0, start=False)
+        self.addCleanup(servers.epmd.kill)
+        b = Beside(servers, env={"MAINSTAY_SHIM_OPEN_FILES": "1450"})
+        self.addCleanup(b.close)
+        b.add_user_at_boot()
+        resource.setrlimit(resource.RLIMIT_NOFILE, (1024, hard))
+        b.start()
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 8192), hard))  # pika takes four for a connection
+        b.wait_green(240)
+        beam = b.beam()
+        clients = [pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, b.node.port, heartbeat=0)) for _ in range(1170)]
+        b.wait_told("member.open-files", "limit of 1450 open files", "MAINSTAY_SHIM_OPEN_FILES")
+        publish(b)
+        for client in clients:
+            client.close()
+        b.wait_green()
+        self.assertEqual(b.beam(), beam)
+
+
+class LostDisk(unittest.TestCase):
+    def test_the_check_passes_only_when_the_next_member_can_go(self):
+        scratch = procs.Scratch(prefix="mainstay-rabbit-")
+        self.addCleanup(scratch.close)
+        agents = RabbitAgents(scratch)
+        self.addCleanup(agents.close)
+        for p in agents.pods:
+            p.add_user_at_boot()
+        agents.start()
+        agents.wait_healthy()
+        lost = agents.leader()
+        following, last = (p for p in agents.pods if p is not lost)
+        queues = {**{f"orders{i}": "quorum" for i in range(5)}, "events": "stream"}
+
+        def publish_to_all(pod):
+            with pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, pod.node.port)) as connection:
+                channel = connection.channel()
+                channel.confirm_delivery()
+                for name, kind in queues.items():
+                    channel.queue_declare(name, durable=True, arguments={"x-queue-type": kind})
+                    channel.basic_publish("", name, "x", pika.BasicProperties(delivery_mode=2), mandatory=True)
+        publish_to_all(following)
+        last.wait_green()
+        agents.lose_disk(lost)
+        last.wait_told(f"the repair of {lost.name} has not ended")
+        passed = []
+
+        def passes():
+            code, text = last.check()
+            passed[:] = [text]
+            return code == 0
+        wait("the check passes", passes, 300)
+        self.assertNotIn("repairing", passed[0])
+        beam = following.beam()
+        following.agent.kill()
+        os.kill(beam, signal.SIGKILL)
+
+        def served():
+            with contextlib.suppress(pika.exceptions.AMQPError):
+                publish_to_all(last)
+                return True
+        wait("all queues take messages without the next member", served, 120)
 
 
 class Cookie(unittest.TestCase):

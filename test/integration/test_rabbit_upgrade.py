@@ -4,6 +4,7 @@
 From $MAINSTAY_RABBIT_FROM (programs) with $MAINSTAY_ERLANG_FROM to $MAINSTAY_RABBIT_BIN with $MAINSTAY_ERLANG_BIN: ./dev test --versions."""
 import os
 import signal
+import subprocess
 import unittest
 
 import procs
@@ -11,7 +12,7 @@ import rabbit_beside
 import rabbit_servers
 from rabbit_agents import RabbitAgents
 from rabbit_load import Load
-from rabbit_servers import wait
+from rabbit_servers import Servers, wait
 
 FROM = [os.environ.get(name, "") for name in ("MAINSTAY_RABBIT_FROM", "MAINSTAY_ERLANG_FROM")]
 TO = [os.environ.get(name, "") for name in ("MAINSTAY_RABBIT_BIN", "MAINSTAY_ERLANG_BIN")]
@@ -28,6 +29,37 @@ def use(programs, erlang):
 @unittest.skipUnless(all(FROM + TO), "no MAINSTAY_RABBIT_FROM, or no other version")
 class Upgrade(unittest.TestCase):
     longMessage = True
+
+    def test_feature_flags_that_are_off(self):
+        """One broker, with neither a topology nor backups. It is upgraded in spite of the risk, and then as `status` advises."""
+        use(*FROM)
+        scratch = procs.Scratch(prefix="mainstay-rabbit-")
+        self.addCleanup(scratch.close)
+        servers = Servers(scratch, 0, start=False)
+        self.addCleanup(servers.epmd.kill)
+        pod = rabbit_beside.Beside(servers, env={"RABBITMQ_FEATURE_FLAGS": "quorum_queue"})
+        self.addCleanup(pod.close)
+
+        def start_with(version):
+            os.kill(pod.shim.pid, signal.SIGTERM)
+            wait("its shim ends", lambda: not pod.shim.running(), 240)
+            pod.agent.terminate(20)
+            use(*version)
+            pod.start()
+        pod.add_user_at_boot()
+        pod.start()
+        pod.wait_told("rabbitmq.feature-flags", "stable feature flags are off", "mainstay broker flags --enable", timeout=240)
+        pod.env.clear()
+        start_with(TO)
+        wait("it runs, or its start has failed", lambda: pod.state() == "running" or "rabbitmq.starts-fail" in pod.check()[1], 240)
+        if pod.state() != "running":  # not every version requires more flags than the one before
+            pod.wait_told("required feature flag", "start this member with its former version")
+            start_with(FROM)
+        pod.wait_told("stable feature flags are off", timeout=240)
+        subprocess.run([rabbit_beside.AGENT, "broker", "flags", "--enable", "--yes", "--address", pod.admin], check=True, timeout=120)
+        pod.wait_green()
+        start_with(TO)
+        pod.wait_state("running")
 
     def test_one_after_the_other(self):
         use(*FROM)

@@ -21,6 +21,7 @@
 #include "lib/metrics/metrics.h"
 #include "lib/rabbitmq/conf/conf.h"
 #include "lib/rabbitmq/control/control.h"
+#include "lib/rabbitmq/control/upgrade_check.h"
 #include "lib/rabbitmq/probe/probe_state.h"
 #include "lib/rpc/api/agent_interface.h"
 
@@ -32,6 +33,8 @@ struct NodeView {
   rabbitmq::NodeHealth health;
   ServedTls tls;
   SeenLinks links;
+  // Absent unless it is ready and not drained.
+  std::optional<rabbitmq::UpgradeFacts> upgrade;
   std::vector<std::string> stuck_queues;  // QueueCheck's problems
   bool shim_connected = false;
   bool running = false;                   // its process, as the shim says

@@ -243,6 +243,7 @@ void Node::Publish() {
   next->cluster_id = node_facts_.cluster_id();
   next->tls = node_facts_.tls();
   next->links = links_;
+  next->upgrade = node_facts_.upgrade();
   next->stuck_queues = node_facts_.stuck_queues();
   for (const std::string& port : rabbitmq::TakenTlsPorts(conf_.value_or("")))
     next->tls.problems.push_back(absl::StrCat("TLS is not offered on port ", port,

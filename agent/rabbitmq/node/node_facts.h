@@ -10,6 +10,7 @@
 #ifndef MAINSTAY_AGENT_RABBITMQ_NODE_NODE_FACTS_H_
 #define MAINSTAY_AGENT_RABBITMQ_NODE_NODE_FACTS_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,7 @@ class NodeFacts {
   const std::string& cookie_problem() const { return cookie_problem_; }
   const ServedTls& tls() const { return tls_; }
   const std::vector<std::string>& stuck_queues() const { return stuck_queues_; }
+  const std::optional<rabbitmq::UpgradeFacts>& upgrade() const { return upgrade_; }
 
  private:
   void Forget();
@@ -65,6 +67,7 @@ class NodeFacts {
   std::string cookie_problem_;
   ServedTls tls_;
   std::vector<std::string> stuck_queues_;
+  std::optional<rabbitmq::UpgradeFacts> upgrade_;
   problem::FailureStreak storage_{std::chrono::seconds(8), 3};
   problem::FailureStreak incomplete_;
 };

@@ -39,6 +39,7 @@ NodeProbe::NodeProbe(const erlang::ClientOptions& options, const RabbitmqConfig&
       volume_(&client_, config.data_dir),
       storage_(&client_, config.data_dir),
       queues_(&client_),
+      upgrade_(&client_),
       tls_(&client_),
       links_(&client_, config) {}
 
@@ -50,6 +51,7 @@ absl::Status NodeProbe::Reach() {
   cookie_.Reset();
   storage_.Reset();
   queues_.Reset();
+  upgrade_.Reset();
   tls_.Reset();
   links_.Reset();
   const MonoTime now = BootClock().Now();
@@ -145,6 +147,11 @@ void NodeProbe::Inspect(ProbeResult* out) {
       absl::StatusOr<std::vector<std::string>> stuck = queues_.Run();
       inspected_.Update(stuck.status());
       if (stuck.ok()) out->stuck_queues = *std::move(stuck);
+    }
+    if (!absl::IsDeadlineExceeded(inspected_)) {
+      absl::StatusOr<rabbitmq::UpgradeFacts> upgrade = upgrade_.Run();
+      inspected_.Update(upgrade.status());
+      if (upgrade.ok()) out->upgrade = *std::move(upgrade);
     }
     const Duration pause = (BootClock().Now() - began) * kInspectionShare;
     inspect_at_ = began + std::min(pause, kLongestInspectionPause);

@@ -20,6 +20,7 @@
 #include "agent/rabbitmq/node/tls_listeners.h"
 #include "lib/rabbitmq/control/control.h"
 #include "lib/rabbitmq/control/inspection.h"
+#include "lib/rabbitmq/control/upgrade_check.h"
 #include "lib/rabbitmq/erlang/client.h"
 
 namespace mainstay::agent {
@@ -44,6 +45,7 @@ struct ProbeResult {
   std::optional<rabbitmq::Inspection> inspection;
   std::optional<StorageResult> storage;
   std::optional<std::vector<std::string>> stuck_queues;  // QueueCheck's problems
+  std::optional<rabbitmq::UpgradeFacts> upgrade;
   ServedTls tls;
   SeenLinks links;  // also if `status` is not ok
   std::optional<bool> audit_vhost_deleted;
@@ -75,6 +77,7 @@ class NodeProbe {
   FullVolumeWatch volume_;
   StorageCheck storage_;
   QueueCheck queues_;
+  rabbitmq::UpgradeCheck upgrade_;
   TlsListeners tls_;
   BrokerLinks links_;
   Backoff backoff_ = erlang::kReconnectBackoff;

@@ -4,10 +4,12 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "lib/base/strings.h"
 #include "lib/problem/rabbitmq.h"
+#include "lib/rabbitmq/probe/inspection_notes.h"
 
 namespace mainstay::agent {
 
@@ -82,7 +84,64 @@ problem::List Unproven(const Config& config, const NodeView& node) {
   return out;
 }
 
+bool LacksStreamCoordinator(const NodeView& node) {
+  return node.facts.inspection && node.facts.inspection->lacks_stream_coordinator;
+}
+
+// "": there is no advice.
+std::string AdviceForFailedStarts(const Config& config, const NodeView& node) {
+  // Such as disabled_required_feature_flag and incompatible_feature_flags. The data are intact, and a member
+  // without data could not join either.
+  if (node.failed_starts > 0 && (absl::StrContains(node.facts.ended, "required_feature_flag") ||
+                                 absl::StrContains(node.facts.ended, "required feature flag") ||
+                                 absl::StrContains(node.facts.ended, "incompatible_feature_flags")))
+    return "this version of RabbitMQ does not start, because a required feature flag is off or the cluster "
+           "has "
+           "flags that it does not know. Keep the data, and start this member with its former version; "
+           "before "
+           "an upgrade, run `mainstay broker flags --enable`";
+  // A member that is alone has nobody to get its data from.
+  if (node.failed_starts < 2 || config.members.empty()) return "";
+  return absl::StrCat(
+      "its starts keep failing. If neither a setting nor the volume is the cause, its data may be "
+      "damaged: run `mainstay reinit ",
+      config.name, "`, which rebuilds it from the others");
+}
+
 }  // namespace
+
+problem::List UpgradeRisks(const NodeView& node) {
+  problem::List out;
+  if (!node.upgrade) {
+    if (node.health.state == NodeState::kRunning)
+      problem::AddUnknown(&out, problem::kFeatureFlagsOff,
+                          "it is not known yet whether all feature flags are on");
+    return out;
+  }
+  const rabbitmq::UpgradeFacts& facts = *node.upgrade;
+  // In the middle of an upgrade the new flags cannot be enabled, and the next member must follow.
+  if (!facts.flags_off.empty() && !facts.mixed_versions)
+    problem::Add(&out, problem::kFeatureFlagsOff,
+                 absl::StrCat("stable feature flags are off (", rabbitmq::Names(facts.flags_off),
+                              "), so the next version of RabbitMQ may not start. When all members run this "
+                              "version and you will not roll back, run `mainstay broker flags --enable`"));
+  if (facts.mirroring_policies > 0)
+    problem::Add(&out, problem::kDeprecatedFeatures,
+                 absl::StrCat("policies mirror classic queues (", facts.mirroring_policies,
+                              "), which RabbitMQ 4 ignores, so those queues would keep a single copy. Before "
+                              "the upgrade, move to quorum queues and remove `ha-mode` from the policies"));
+  if (facts.experimental_khepri)
+    problem::Add(&out, problem::kDeprecatedFeatures,
+                 "a cluster of RabbitMQ 3.13 with the experimental flag khepri_db cannot be upgraded to "
+                 "version 4; move to a new cluster instead");
+  if (facts.transient_queues > 0)
+    problem::Add(
+        &out, problem::kDeprecatedFeatures,
+        absl::StrCat("queues are neither durable nor exclusive (", facts.transient_queues,
+                     "), and RabbitMQ 4.3 refuses to declare such queues. Make them durable, or set "
+                     "deprecated_features.permit.transient_nonexcl_queues to true in rabbitmq.parameters"));
+  return out;
+}
 
 rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime now) {
   rpc::StatusView view;
@@ -98,14 +157,12 @@ rpc::StatusView ShowMember(const Config& config, const NodeView& node, MonoTime 
   problem::AddAll(&view.problems, problem::kQueuesStuck, node.stuck_queues);
   problem::Append(&view.problems, node.links.problems);
   problem::Append(&view.problems, Unproven(config, node));
-  // A member that is alone has nobody to get its data from.
-  if (node.failed_starts > 1 && !config.members.empty())
+  problem::Add(&view.problems, problem::kBrokerStartsFail, AdviceForFailedStarts(config, node));
+  if (LacksStreamCoordinator(node) && !config.members.empty())
     problem::Add(
-        &view.problems, problem::kBrokerStartsFail,
-        absl::StrCat(
-            "its starts keep failing. If neither a setting nor the volume is the cause, its data may be "
-            "damaged: run `mainstay reinit ",
-            config.name, "`, which rebuilds it from the others"));
+        &view.problems, problem::kUnsafeToStop,
+        "it has no replica of the stream coordinator, so streams may stop if another member goes down. "
+        "RabbitMQ usually adds one within a minute; otherwise see the brokers' logs");
   if (node.failed_starts > 0) view.failing = "start";
   view.failing_times = node.failed_starts;
   rpc::MemberView self;
@@ -183,7 +240,8 @@ std::string ViewKey(const NodeView& v) {
                       v.blank, v.pod_ending, v.version, v.cluster_id, "|", warnings, "|", v.failed_starts,
                       "|", ToString(v.facts.amqp.state), v.facts.inspection.has_value(), v.facts.doing, "|",
                       v.facts.taken_out, "|", absl::StrJoin(v.members.running, ","), "|",
-                      v.tls.problems.size(), "|", v.links.problems.size(), "|", v.links.tls.size());
+                      v.tls.problems.size(), "|", v.links.problems.size(), "|", v.links.tls.size(), "|",
+                      UpgradeRisks(v).size(), v.upgrade.has_value(), LacksStreamCoordinator(v));
 }
 
 }  // namespace mainstay::agent

@@ -17,6 +17,8 @@ rpc::BrokerView ShowBroker(const NodeView& view, const std::string& node);
 rpc::DatabaseView ShowDatabase(const NodeView& view);
 // What `mainstay status` prints in full below its table: why this node does not serve as it should.
 std::vector<std::string> ShowWarnings(const NodeView& view);
+// What the next version of RabbitMQ would refuse.
+problem::List UpgradeRisks(const NodeView& view);
 // A change of this key publishes the status at once; other changes wait for the periodic refresh.
 std::string ViewKey(const NodeView& view);
 

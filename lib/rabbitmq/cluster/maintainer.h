@@ -62,10 +62,12 @@ struct MaintainerStatus {
   bool in_service = true;
   MemberFacts facts;
   std::optional<ClusterPlan> cluster_plan;
-  std::string trouble;                       // what failed at the last attempt; "": nothing
-  std::string broker_problem;                // Observer::problem; usual while a broker stops
-  std::string queue_doubt;                   // QueueDoubt, of the maintenance leader
-  std::vector<std::string> findings;         // warnings of the maintenance leader
+  std::string trouble;                // what failed at the last attempt; "": nothing
+  std::string broker_problem;         // Observer::problem; usual while a broker stops
+  std::string queue_doubt;            // QueueDoubt, of the maintenance leader
+  std::string stop_obstacle;          // StopObstacle, likewise
+  MonoTime examined_at;               // when it gathered the facts for those; the distant past: it has not
+  std::vector<std::string> findings;  // warnings of the maintenance leader
   std::vector<std::string> unusable_queues;  // those of `findings` about queues that clients cannot use
   std::string requested;                     // kind of the pending RequestRestart; "": none
 };

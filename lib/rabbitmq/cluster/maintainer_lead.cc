@@ -207,7 +207,8 @@ void Maintainer::Lead(const MemberFacts& own) {
     status_.leading = leading;
     status_.leader = elector_ == nullptr ? "" : elector_->Status().leader;
     if (!leading) {
-      status_.row = status_.sentence = status_.queue_doubt = "";
+      status_.row = status_.sentence = status_.queue_doubt = status_.stop_obstacle = "";
+      status_.examined_at = MonoTime();
       status_.findings.clear();
       status_.unusable_queues.clear();
     }
@@ -220,6 +221,7 @@ void Maintainer::Lead(const MemberFacts& own) {
   if (!cell_.known) ReadClusterPlan();
   if (!cell_.known) return;  // do nothing while the plan cannot be read
   TakeMembers();
+  const MonoTime examined_at = BootClock().Now();
   const View view = Gather(own);
   const Step step = Plan(view, cell_.cluster_plan, options_.settings);
   LogDecision(step.row, step.sentence);
@@ -239,12 +241,15 @@ void Maintainer::Lead(const MemberFacts& own) {
   std::vector<std::string> unusable_queues;
   std::vector<std::string> findings = Findings(view, cell_.cluster_plan, &unusable_queues);
   std::string doubt = QueueDoubt(view, cell_.cluster_plan);
+  std::string obstacle = StopObstacle(view, cell_.cluster_plan);
   const std::lock_guard<std::mutex> lock(mutex_);
   status_.row = step.row;
   status_.sentence = step.sentence;
   status_.findings = std::move(findings);
   status_.unusable_queues = std::move(unusable_queues);
   status_.queue_doubt = std::move(doubt);
+  status_.stop_obstacle = std::move(obstacle);
+  status_.examined_at = examined_at;
 }
 
 }  // namespace mainstay::rabbitmq::cluster

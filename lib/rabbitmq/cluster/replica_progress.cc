@@ -17,18 +17,29 @@ void Progress::Update(const std::vector<ReplicatedQueue>& queues, const std::str
       e = std::move(before->second);
     else
       e.behind = q.online;
+    if (before == entries_.end()) e.just_declared = round_ > 0 && starts == starts_;
     e.queue = q;
   }
   entries_ = std::move(next);
   starts_ = starts;
+  ++round_;
 }
 
 std::vector<ReplicatedQueue> Progress::ToAsk(size_t max) const {
   std::vector<ReplicatedQueue> out;
+  std::vector<const Entry*> due;
   for (const auto& [key, e] : entries_) {
     if (out.size() == max) break;
-    if (!e.complete && !e.queue.leader.empty()) out.push_back(e.queue);
+    if (e.queue.leader.empty()) continue;
+    if (!e.complete)
+      out.push_back(e.queue);
+    else if (round_ - e.asked_in >= kRecheckAfter)
+      due.push_back(&e);
   }
+  const size_t rechecks = std::min({due.size(), kRechecks, max - out.size()});
+  std::partial_sort(due.begin(), due.begin() + static_cast<ptrdiff_t>(rechecks), due.end(),
+                    [](const Entry* a, const Entry* b) { return a->asked_in < b->asked_in; });
+  for (size_t i = 0; i < rechecks; ++i) out.push_back(due[i]->queue);
   return out;
 }
 
@@ -38,22 +49,34 @@ void Progress::Answer(const std::string& vhost, const std::string& queue,
   if (it == entries_.end()) return;
   Entry& e = it->second;
   e.unclear.clear();
+  e.asked_in = round_;
+  e.non_voters.clear();
+  for (const ReplicaProgress& r : replicas)
+    if (!r.votes) e.non_voters.push_back(r.node);
   const auto leader = std::find_if(replicas.begin(), replicas.end(), [](const auto& r) { return r.leader; });
   e.behind = e.queue.online;
+  e.complete = false;
+  e.just_declared = e.just_declared && !e.target && leader != replicas.end();
   if (leader == replicas.end()) return;
   if (!e.target) {
     e.target = leader->commit;  // the next answer is compared with this
     return;
   }
+  // A leader has all that was committed, unless the queue was deleted and declared again.
+  e.target = std::min(*e.target, leader->last);
   for (const ReplicaProgress& r : replicas)
     if (r.running && r.last >= *e.target) std::erase(e.behind, r.node);
   e.complete = e.behind.empty();
-  if (e.complete) e.target.reset();
+  if (e.complete) e.target = leader->commit;
 }
 
 void Progress::Unanswered(const std::string& vhost, const std::string& queue, const std::string& why) {
   const auto it = entries_.find(Key(vhost, queue));
-  if (it != entries_.end()) it->second.unclear = why;
+  if (it == entries_.end()) return;
+  Entry& e = it->second;
+  if (e.complete) e.behind = e.queue.online;
+  e.complete = e.just_declared = false;
+  e.unclear = why;
 }
 
 std::vector<QueueFacts> Progress::Facts() const {
@@ -67,7 +90,9 @@ std::vector<QueueFacts> Progress::Facts() const {
                    .online = e.queue.online,
                    .behind = e.complete ? std::vector<std::string>() : e.behind,
                    .leader = e.queue.leader,
-                   .unclear = e.unclear});
+                   .unclear = e.unclear,
+                   .just_declared = e.just_declared,
+                   .non_voters = e.non_voters});
   return out;
 }
 

@@ -107,7 +107,14 @@ absl::Status Control::AddMember(const std::string& vhost, const std::string& que
   const Budget budget;
   MAINSTAY_ASSIGN_OR_RETURN(const Traits traits, AskTraits(budget));
   std::vector<Term> arguments = {Term::Binary(vhost), Term::Binary(queue), Term::Atom(on_node)};
-  if (traits.add_member_promotable) arguments.push_back(Term::Atom("promotable"));
+  if (traits.add_member_promotable) {
+    // Without this flag the leader counts the new replica as a voter and so never promotes it, while the replica
+    // waits for that and ignores all elections (add_member in rabbit_quorum_queue.erl, ra_server.erl).
+    MAINSTAY_ASSIGN_OR_RETURN(const Term promotes,
+                              Ask(budget, {"rabbit_feature_flags", "is_enabled"},
+                                  {Term::Atom("quorum_queue_non_voters"), Term::Atom("non_blocking")}));
+    arguments.push_back(Term::Atom(promotes.IsAtom("true") ? "promotable" : "voter"));
+  }
   arguments.push_back(Term::Integer(kMemberMs));
   MAINSTAY_ASSIGN_OR_RETURN(const Term answer,
                             Ask(budget, {"rabbit_quorum_queue", "add_member"}, std::move(arguments)));

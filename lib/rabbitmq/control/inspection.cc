@@ -48,7 +48,10 @@ constexpr char kInspection[] =
     " [{App, Needs(App)} || {App, _, _} <- application:which_applications()],"
     " {Memory(vm_memory_monitor:get_vm_memory_high_watermark()),"
     "  Memory(application:get_env(rabbit, vm_memory_high_watermark, 0))},"
-    " {rabbit_disk_monitor:get_disk_free_limit(), Bytes(application:get_env(rabbit, disk_free_limit, 0))}}.";
+    " {rabbit_disk_monitor:get_disk_free_limit(), Bytes(application:get_env(rabbit, disk_free_limit, 0))},"
+    " erlang:system_info(port_count), erlang:system_info(port_limit),"
+    " whereis(rabbit_stream_coordinator) =:= undefined andalso"
+    "   lists:member(rabbit_stream_queue, lists:map(fun amqqueue:get_type/1, rabbit_amqqueue:list()))}.";
 
 bool IsIntegerTerm(const Term& term) { return term.kind() == Term::Kind::kInteger; }
 
@@ -102,7 +105,8 @@ absl::StatusOr<Inspection::Limit> ReadLimit(const Term& pair) {
 }  // namespace
 
 absl::StatusOr<Inspection> ParseInspection(const Term& term) {
-  if (!term.IsTuple(8)) return UnexpectedTerm("inspection", term);
+  if (!term.IsTuple(11) || !IsIntegerTerm(term.items()[8]) || !IsIntegerTerm(term.items()[9]))
+    return UnexpectedTerm("inspection", term);
   const std::vector<Term>& parts = term.items();
   Inspection out;
   MAINSTAY_RETURN_IF_ERROR(ReadVhosts(parts[0], parts[3], &out));
@@ -112,6 +116,9 @@ absl::StatusOr<Inspection> ParseInspection(const Term& term) {
   MAINSTAY_RETURN_IF_ERROR(ReadApplications(parts[5], &out));
   MAINSTAY_ASSIGN_OR_RETURN(out.memory, ReadLimit(parts[6]));
   MAINSTAY_ASSIGN_OR_RETURN(out.disk, ReadLimit(parts[7]));
+  out.ports = parts[8].integer();
+  out.port_limit = parts[9].integer();
+  MAINSTAY_ASSIGN_OR_RETURN(out.lacks_stream_coordinator, ParseBoolean(parts[10]));
   return out;
 }
 

@@ -40,6 +40,10 @@ struct Inspection {
     int64_t running = 0, configured = 0;  // bytes
   };
   Limit memory, disk;
+
+  int64_t ports = 0, port_limit = 0;  // of Erlang, which needs one for each connection
+  // There are streams, and this node has no replica of the Raft group that elects their leaders.
+  bool lacks_stream_coordinator = false;
 };
 
 absl::StatusOr<Inspection> ParseInspection(const erlang::Term& term);

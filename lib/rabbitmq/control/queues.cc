@@ -266,6 +266,8 @@ absl::StatusOr<std::vector<ReplicaProgress>> ParseProgress(const Term& term) {
       continue;
     p.running = true;
     p.leader = state->IsAtom("leader");
+    if (const Term* membership = replica.FindBinary("Membership"))  // since 3.13
+      p.votes = !membership->IsAtom("promotable") && !membership->IsAtom("non_voter");
     p.last = last->integer();
     p.commit = commit->integer();
   }

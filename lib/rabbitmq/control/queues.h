@@ -57,6 +57,7 @@ struct ReplicaProgress {
   bool leader = false;
   int64_t last = 0;    // of the last entry it has
   int64_t commit = 0;  // of the last one that it knows a majority to have
+  bool votes = true;   // false: it ignores elections, as a new replica does until it is promoted
 };
 // Parse rabbit_quorum_queue:status(VHost, Name) of 3.10 to 4.3, and rabbit_stream_queue:status.
 absl::StatusOr<std::vector<ReplicaProgress>> ParseProgress(const erlang::Term& term);

@@ -53,6 +53,14 @@ void NoteListeners(const Inspection& found, std::vector<std::string>* out) {
                                 "this member"));
 }
 
+void NoteErlangPorts(const Inspection& found, std::vector<std::string>* out) {
+  if (found.port_limit == 0 || found.ports < found.port_limit - found.port_limit / 5) return;
+  out->push_back(
+      absl::StrCat("the broker uses ", found.ports, " of Erlang's ", found.port_limit,
+                   " ports, and refuses clients when none is left; close leaked connections, or set "
+                   "a higher ERL_MAX_PORTS in the shim's environment and restart the shim"));
+}
+
 // `plugins` and all that they depend on.
 std::set<std::string> WithDependencies(const Inspection& found, std::vector<std::string> plugins) {
   std::set<std::string> out;
@@ -108,6 +116,7 @@ std::vector<std::string> InspectionNotes(const Inspection& found, const std::vec
   std::vector<std::string> out;
   NoteVhosts(found, &out);
   NoteListeners(found, &out);
+  NoteErlangPorts(found, &out);
   NotePlugins(found, plugins, &out);
   NoteLimit("vm_memory_high_watermark", found.memory, &out);
   NoteLimit("disk_free_limit", found.disk, &out);

@@ -5,6 +5,7 @@
 #include "agent/ctl/cluster.h"
 #include "agent/ctl/render_status.h"
 #include "agent/ctl/render_why.h"
+#include "agent/ctl/risks.h"
 
 namespace mainstay::ctl {
 namespace {
@@ -54,6 +55,25 @@ TEST(Warnings, BrokersKeepRunningWithoutALeader) {
   EXPECT_THAT(cluster.warnings, Contains(HasSubstr("no maintenance leader")));
   EXPECT_THAT(cluster.warnings, Not(Contains(HasSubstr("no writes are accepted"))));
   EXPECT_THAT(TwoThatTakeWrites("postgresql", "").warnings, Contains(HasSubstr("no writes are accepted")));
+}
+
+TEST(Warnings, AMaintenanceLeaderThatOnlyOthersNameHasExaminedNothing) {
+  const auto risks = [](const char* leader_for_b) {
+    v1::GetClusterReply reply;
+    for (const char* name : {"a", "b"}) {
+      v1::AgentView* view = reply.add_members();
+      view->set_member(name);
+      view->set_link(v1::AGENT_LINK_UP);
+      v1::Status* status = reply.add_statuses();
+      status->set_member(name);
+      status->set_engine("rabbitmq");
+      status->set_leader(*name == 'a' ? "b" : leader_for_b);
+      status->mutable_broker()->set_state("running");
+    }
+    return Risks(FromCoordinator(std::move(reply)));
+  };
+  EXPECT_THAT(risks("b"), ::testing::IsEmpty());
+  EXPECT_THAT(risks("a"), Contains(HasSubstr("the maintenance leader is changing")));
 }
 
 TEST(Why, RetriesDoNotPushTheCauseOutOfSight) {

@@ -109,10 +109,29 @@ TEST(Control, ReplicasByVersion) {
   EXPECT_TRUE(Control(&old, "r@a").AddMember("/", "q", "r@b").ok());
   Node later("3.13.1");
   later.Says("rabbit_quorum_queue:add_member/5", "{error,not_found}");
+  later.Says("rabbit_feature_flags:is_enabled/2", "true");
   const absl::Status s = Control(&later, "r@a").AddMember("/", "q", "r@b");
   EXPECT_TRUE(absl::IsFailedPrecondition(s));
   EXPECT_THAT(s.ToString(), HasSubstr("a replica of q on r@b"));
   EXPECT_THAT(later.calls.back(), HasSubstr("promotable"));
+}
+
+TEST(Control, AReplicaThatNobodyWouldPromoteVotesAtOnce) {
+  Node node("3.13.7");
+  node.Says("rabbit_quorum_queue:add_member/5", "ok");
+  node.Says("rabbit_feature_flags:is_enabled/2", "false");
+  EXPECT_TRUE(Control(&node, "r@a").AddMember("/", "q", "r@b").ok());
+  EXPECT_THAT(node.calls.back(), HasSubstr(",voter,"));
+}
+
+TEST(Control, SeesAReplicaThatDoesNotVote) {
+  for (const auto& [membership, votes] : {std::pair("voter", true), std::pair("promotable", false)}) {
+    const auto replicas = ParseProgress(T(absl::StrCat(
+        R"([[{<<"Node Name">>,b},{<<"Raft State">>,follower},{<<"Last Log Index">>,5},{<<"Commit Index">>,5},)",
+        R"({<<"Membership">>,)", membership, "}]]")));
+    ASSERT_TRUE(replicas.ok()) << replicas.status();
+    EXPECT_EQ(replicas->front().votes, votes);
+  }
 }
 
 Node ClusterOfTwo(const std::string& version) {

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/rabbitmq/control/upgrade_check.h"
 #include "lib/rabbitmq/probe/inspection_notes.h"
 #include "test/unit/rabbitmq/term_text.h"
 
@@ -17,7 +18,7 @@ using ::testing::Not;
 constexpr char kSoundNode[] =
     "{[],false,false,[],[{5672,running,6,7},{15692,running,9,infinity}],"
     "[{kernel,[]},{rabbit,[]},{rabbitmq_prometheus,[kernel,rabbit,rabbitmq_web_dispatch]},"
-    "{rabbitmq_web_dispatch,[rabbit]}],{1000,1000},{50,50}}";
+    "{rabbitmq_web_dispatch,[rabbit]}],{1000,1000},{50,50},30,65536,false}";
 
 Inspection SoundNode() { return ParseInspection(T(kSoundNode)).value(); }
 std::vector<std::string> NotesOn(const Inspection& found) {
@@ -43,13 +44,31 @@ TEST(Inspection, AnAnswerOfAnotherShapeIsNeverSound) {
 TEST(Inspection, WhatTurnsClientsAwayIsNamedWithItsRemedy) {
   const auto found = ParseInspection(
       T("{[<<\"/\">>],true,false,[{<<\"shop\">>,5}],[{5672,running,7,7},{1883,suspended,0,infinity}],"
-        "[{rabbitmq_prometheus,[rabbit]}],{1000,1000},{50,50}}"));
+        "[{rabbitmq_prometheus,[rabbit]}],{1000,1000},{50,50},30,65536,false}"));
   ASSERT_TRUE(found.ok()) << found.status();
   EXPECT_THAT(NotesOn(*found),
               ElementsAre(AllOf(HasSubstr("virtual host '/' is down"), HasSubstr("restart_vhost -p '/'")),
                           AllOf(HasSubstr("'shop' (5)"), HasSubstr("set_vhost_limits")),
                           HasSubstr("port 5672 has reached its limit of 7"),
                           AllOf(HasSubstr("port 1883"), HasSubstr("resume_listeners"))));
+}
+
+TEST(Inspection, ErlangsPortsAreNamedBeforeTheyRunOut) {
+  Inspection found = SoundNode();
+  found.ports = 60000;
+  EXPECT_THAT(NotesOn(found),
+              ElementsAre(AllOf(HasSubstr("60000 of Erlang's 65536"), HasSubstr("ERL_MAX_PORTS"))));
+}
+
+TEST(UpgradeFacts, AnAnswerOfAnotherShapeIsNeverSound) {
+  const std::vector<erlang::Term> sound = {T("[b,a]"), T("true"), T("2"), T("false"), T("3")};
+  EXPECT_EQ(ParseUpgradeFacts(erlang::Term::Tuple(sound)).value(),
+            (UpgradeFacts{{"a", "b"}, true, 2, false, 3}));
+  for (size_t i = 0; i < sound.size(); ++i) {
+    std::vector<erlang::Term> parts = sound;
+    parts[i] = T("unknown");
+    EXPECT_TRUE(absl::IsDataLoss(ParseUpgradeFacts(erlang::Term::Tuple(parts)).status())) << i;
+  }
 }
 
 TEST(Inspection, WhatTheNextStartUndoesIsNamed) {

@@ -87,6 +87,47 @@ TEST(RabbitView, StartsThatKeepFailingHaveARemedyOnlyInACluster) {
   EXPECT_FALSE(advised(2, 0));
 }
 
+TEST(RabbitView, AStartThatFailsForAFeatureFlagIsNoReasonToDeleteData) {
+  Config config;
+  config.members.resize(2);
+  NodeView v = In(NodeState::kDead);
+  v.failed_starts = 3;
+  for (const char* error :
+       {"{disabled_required_feature_flag,message_containers}", "incompatible_feature_flags"}) {
+    v.facts.ended = error;
+    const problem::List advice =
+        problem::Only({&problem::kBrokerStartsFail}, ShowMember(config, v, MonoTime()).problems);
+    ASSERT_EQ(advice.size(), 1u);
+    EXPECT_NE(advice[0].detail.find("former version"), std::string::npos);
+    EXPECT_EQ(advice[0].detail.find("reinit"), std::string::npos);
+  }
+}
+
+TEST(RabbitView, WhatTheNextVersionRefusesIsARisk) {
+  NodeView v = In(NodeState::kRunning);
+  ASSERT_EQ(UpgradeRisks(v).size(), 1u);
+  EXPECT_TRUE(UpgradeRisks(v)[0].unknown);
+  v.upgrade.emplace();
+  EXPECT_TRUE(UpgradeRisks(v).empty());
+  v.upgrade->flags_off = {"message_containers"};
+  EXPECT_TRUE(problem::Has(UpgradeRisks(v), problem::kFeatureFlagsOff));
+  v.upgrade->mixed_versions = true;
+  EXPECT_TRUE(UpgradeRisks(v).empty()) << "a rolling upgrade must go on";
+  v.upgrade =
+      rabbitmq::UpgradeFacts{.mirroring_policies = 1, .experimental_khepri = true, .transient_queues = 2};
+  EXPECT_EQ(problem::Only({&problem::kDeprecatedFeatures}, UpgradeRisks(v)).size(), 3u);
+}
+
+TEST(RabbitView, AMemberWithoutTheStreamCoordinatorHoldsUpTheNextStop) {
+  Config config;
+  config.members.resize(2);
+  NodeView v = In(NodeState::kRunning);
+  v.facts.inspection.emplace();
+  EXPECT_FALSE(problem::Has(ShowMember(config, v, MonoTime()).problems, problem::kUnsafeToStop));
+  v.facts.inspection->lacks_stream_coordinator = true;
+  EXPECT_TRUE(problem::Has(ShowMember(config, v, MonoTime()).problems, problem::kUnsafeToStop));
+}
+
 TEST(RabbitView, WhatNothingHasShownIsARisk) {
   const MonoTime now = MonoTime::FromNanos(0);
   Config config;

@@ -43,6 +43,27 @@ TEST(Work, NamesTheRestartTokenHolder) {
   EXPECT_THAT(WorkSentences(s), ElementsAre("restart of b: returned", "a does not see b"));
 }
 
+TEST(StopRisks, OnlyALeaderThatHasJustLookedCallsTheNextStopSafe) {
+  const MonoTime now = MonoTime::FromNanos(0) + std::chrono::hours(1);
+  MaintainerStatus s;
+  const auto risks = [&](const char* self) { return problem::Risks(StopRisks(s, self, now)); };
+  s.leader = "a";
+  EXPECT_THAT(risks("b"), IsEmpty());
+  EXPECT_EQ(risks("a").size(), 1u) << "the lock names its former agent";
+  s.leading = true;
+  EXPECT_EQ(risks("a").size(), 1u) << "it has not looked yet";
+  s.examined_at = now - std::chrono::minutes(1);
+  EXPECT_EQ(risks("a").size(), 1u);
+  s.examined_at = now;
+  EXPECT_THAT(risks("a"), IsEmpty());
+  s.stop_obstacle = "the repair of c has not ended";
+  s.queue_doubt = "queue 'q' still catches up";
+  EXPECT_THAT(risks("a"), ElementsAre(testing::HasSubstr(s.stop_obstacle), s.queue_doubt));
+  s.leading = false;
+  s.requested = "restart";
+  EXPECT_THAT(risks("b"), ElementsAre(testing::HasSubstr("a restart of b was requested")));
+}
+
 TEST(OutputWarnings, OnlyWhatKeepsFailingBesideARunningBrokerIsOne) {
   const auto at = [](int s) { return MonoTime::FromNanos(0) + std::chrono::seconds(s); };
   problem::FailureStreak events;

@@ -339,5 +339,51 @@ TEST(QueueDoubt, IsWhatTheLeaderCannotSeeOrStillWaitsFor) {
   EXPECT_NE(QueueDoubt(c.view, c.cluster_plan).find("too large"), std::string::npos);
 }
 
+TEST(QueueDoubt, IsNotRaisedByAQueueThatWasJustDeclared) {
+  ACluster c;
+  c.queue().behind = c.queue().online;
+  c.queue().just_declared = true;
+  EXPECT_EQ(QueueDoubt(c.view, c.cluster_plan), "");
+}
+
+TEST(StopObstacle, LastsThroughEveryStepOfARepair) {
+  ACluster c;
+  c.AddStream(3);
+  EXPECT_EQ(StopObstacle(c.view, c.cluster_plan), "");
+  c.LoseDisk("n3");
+  ASSERT_EQ(c.Take(), "repair.begin");
+  for (int step = 0; step < 20 && c.mem().repair; ++step) {
+    EXPECT_EQ(StopObstacle(c.view, c.cluster_plan), "the repair of n3 has not ended");
+    const std::string row = c.Take();
+    if (row == "repair.joining") c.Up("n3", "again");
+    if (row == "repair.sync")
+      for (QueueFacts& q : c.view.queues) q.behind.clear();
+  }
+  EXPECT_EQ(StopObstacle(c.view, c.cluster_plan), "");
+}
+
+TEST(StopObstacle, IsAnyUnfinishedWorkAndAnyMissingMemberOrReplica) {
+  const auto after = [](void (*change)(ACluster&)) {
+    ACluster c;
+    change(c);
+    return StopObstacle(c.view, c.cluster_plan);
+  };
+  EXPECT_NE(after([](ACluster& c) { c.cluster_plan.reset(); }), "");
+  EXPECT_NE(after([](ACluster& c) { c.mem().token = Token{.name = "n2", .phase = TokenPhase::kReturned}; }),
+            "");
+  EXPECT_NE(after([](ACluster& c) { c.mem().removal = Removal{.name = "n2"}; }), "");
+  EXPECT_NE(after([](ACluster& c) { c.mem().force_boot = NamedDisk{.name = "n2"}; }), "");
+  EXPECT_NE(after([](ACluster& c) { c.mem().tls_switch = TlsSwitch::kStart; }), "");
+  EXPECT_NE(after([](ACluster& c) { c.mem().members.pop_back(); }), "");
+  EXPECT_NE(after([](ACluster& c) { c["n2"].draining = true; }), "");
+  EXPECT_NE(after([](ACluster& c) { c.view.queues_known = false; }), "");
+  EXPECT_NE(after([](ACluster& c) { c.queue().online.pop_back(); }), "");
+  EXPECT_NE(after([](ACluster& c) { c.queue().leader = ""; }), "");
+  EXPECT_EQ(after([](ACluster& c) { c.AddStream(2); }),
+            "stream 'events' in vhost '/' has 2 of 3 replicas online");
+  EXPECT_EQ(after([](ACluster& c) { c.AddStream(1, 1); }), "") << "it was declared so";
+  EXPECT_EQ(after([](ACluster& c) { c.mem().rebalance_due = true; }), "");
+}
+
 }  // namespace
 }  // namespace mainstay::rabbitmq::cluster

@@ -205,6 +205,7 @@ void World::TurnLeader() {
     if (HasLeader(q)) f.leader = f.online[0];
     v.queues.push_back(std::move(f));
   }
+  CheckSafeToStop(v);
   const std::optional<ClusterPlan> cluster_plan = cluster_plan_;
   const int64_t version = version_;
   ExecuteLeaderStep(Plan(v, cluster_plan, Settings{}), version);
@@ -323,6 +324,20 @@ void World::Check() {
   }
   if (alive.size() > 1) Fail(absl::StrCat("two clusters: ", absl::StrJoin(alive, ", ")));
   if (by_hand > 1) Fail("two members are down by our hand");
+}
+
+// What `status --check=all` promises when it passes, and that a healthy cluster passes.
+void World::CheckSafeToStop(const View& view) {
+  const std::string obstacle = StopObstacle(view, cluster_plan_);
+  if (tick_ > faults_until_ && Healthy() && !obstacle.empty()) Fail(absl::StrCat("healthy, but ", obstacle));
+  if (!obstacle.empty() || !QueueDoubt(view, cluster_plan_).empty()) return;
+  for (const auto& [name, q] : queues_) {
+    size_t complete = 0;
+    for (const std::string& node : q.members)
+      if (ByNode(node)->ready && (q.lag.count(node) == 0 || q.lag.at(node) == 0)) ++complete;
+    if (complete * 2 <= q.members.size() + 2)
+      Fail(absl::StrCat("the check passes, but the next stop can cost ", name, " its majority"));
+  }
 }
 
 bool World::Healthy() const {

@@ -92,6 +92,7 @@ class World {
   void LoseDisk();
   void TakeBack(Node* n);
   void Check();
+  void CheckSafeToStop(const View& view);
   bool Healthy() const;
   std::string Show() const;
   void Say(const std::string& line);

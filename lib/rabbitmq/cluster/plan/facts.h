@@ -113,6 +113,8 @@ struct QueueFacts {
   std::vector<std::string> behind;   // those of them that lack what was committed a while ago, or may
   std::string leader;                // "": none
   std::string unclear;               // why it is not known what `behind` lacks; "": it is
+  bool just_declared = false;        // `behind` is only a presumption, although its replicas began together
+  std::vector<std::string> non_voters;  // those of `online` that ignore elections
 };
 
 // Unreplicated (classic) queues that would be lost if this member were removed.

@@ -80,6 +80,14 @@ void OfQueues(const PlanContext& c, std::vector<std::string>* out, std::vector<s
   StoppedReplicas(c, out);
 }
 
+std::string UnfinishedWork(const ClusterPlan& m) {
+  if (m.repair) return absl::StrCat("the repair of ", m.repair->name, " has not ended");
+  if (m.removal) return absl::StrCat("the removal of ", m.removal->name, " has not ended");
+  if (m.token) return absl::StrCat("the restart or drain of ", m.token->name, " has not ended");
+  if (m.force_boot) return absl::StrCat("the forced boot of ", m.force_boot->name, " has not ended");
+  return m.tls_switch ? "all brokers are being restarted for a change of TLS" : "";
+}
+
 }  // namespace
 
 std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan,
@@ -121,9 +129,36 @@ std::string QueueDoubt(const View& view, const std::optional<ClusterPlan>& clust
   const Settings settings;
   const PlanContext c{view, *cluster_plan, settings};
   for (const QueueFacts& q : view.queues) {
-    if (q.behind.empty() || q.leader.empty()) continue;
+    if (q.behind.empty() || q.leader.empty() || q.just_declared) continue;
     return absl::StrCat(NameOf(q), " still ", CatchesUp(q, c.MemberOf(q.behind[0])),
                         "; no other member can restart until then");
+  }
+  for (const QueueFacts& q : view.queues) {
+    if (q.non_voters.empty()) continue;
+    return absl::StrCat("the replica of ", NameOf(q), " on ", c.MemberOf(q.non_voters[0]),
+                        " does not vote, so the queue may stop with another member; if that lasts, run "
+                        "`rabbitmq-queues delete_member --vhost VHOST QUEUE ",
+                        q.non_voters[0], "`, and a new replica is added");
+  }
+  return "";
+}
+
+std::string StopObstacle(const View& view, const std::optional<ClusterPlan>& cluster_plan) {
+  if (!cluster_plan || cluster_plan->cluster_id.empty()) return "the cluster has not formed yet";
+  if (std::string work = UnfinishedWork(*cluster_plan); !work.empty()) return work;
+  const Settings settings;
+  const PlanContext c{view, *cluster_plan, settings};
+  if (std::string problem = c.HealthProblem(); !problem.empty()) return problem;
+  // The queues' target counts only recorded members.
+  for (const MemberFacts& f : view.members)
+    if (cluster_plan->Find(f.name) == nullptr)
+      return absl::StrCat(f.name, " is configured, but is not a member");
+  if (!view.queues_known) return c.QueuesUnknown();
+  for (const QueueFacts& q : view.queues) {
+    if (c.Orphan(q)) continue;  // it is lost whatever stops
+    if (q.leader.empty()) return absl::StrCat(NameOf(q), " has no leader");
+    if (const size_t wanted = std::max(c.Target(q), q.members.size()); q.online.size() < wanted)
+      return absl::StrCat(NameOf(q), " has ", q.online.size(), " of ", wanted, " replicas online");
   }
   return "";
 }

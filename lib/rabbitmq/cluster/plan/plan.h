@@ -66,8 +66,10 @@ std::vector<std::string> LeavingNodes(const View& view, const std::optional<Clus
 // those about queues that clients cannot use.
 std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan,
                                   std::vector<std::string>* unusable_queues = nullptr);
-// What is usual for a moment and a warning if it lasts: the queues cannot be listed, a replica is behind.
+// The next member may be taken down only if both of these return "". The first reports that the queues cannot be
+// listed, or that a replica is behind or does not vote. The second reports unfinished work, and missing members or replicas.
 std::string QueueDoubt(const View& view, const std::optional<ClusterPlan>& cluster_plan);
+std::string StopObstacle(const View& view, const std::optional<ClusterPlan>& cluster_plan);
 
 // After a full stop, describes which nodes the booting members wait for; "": none.
 std::string BootPlan(const View& view);
