@@ -168,11 +168,13 @@ void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* 
   }
 }
 
-// For as long as the alert about lost writes fires by default.
+// For as long as the alert about lost writes fires by default. Like the losses, it ends with the agent.
 void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
-  if (s.phase != election::Phase::kPrimary || now >= s.opened_at + std::chrono::hours(1)) return;
+  if (s.phase != election::Phase::kPrimary || now >= s.attempt.started + std::chrono::hours(1)) return;
   const std::vector<election::HistoryEntry>& terms = s.view->history;
-  if (terms.empty() || terms.back().reason != election::kTakeBehindRow) return;
+  if (terms.empty() || terms.back().reason != election::kTakeBehindRow ||
+      terms.back().epoch != s.attempt.epoch)
+    return;
   rpc::Warn(
       v, problem::kTookOverBehind,
       s.set->self.name +

@@ -85,7 +85,7 @@ static bool IsBetterOff(const Peer& p, const StorageStall& stall) {
 // A takeover needs as many working volumes as it must freeze voters.
 static bool SuccessorIsBetterOff(const Context& c, const StorageStall& stall) {
   const State& s = c.s;
-  const bool any = s.view->voters.empty();
+  const bool any = !SyncMode(s);  // with a sync set and no voters, only this member may take over
   const auto better = std::count_if(s.peers.begin(), s.peers.end(), [&](const Peer& p) {
     const bool fits = c.set().volatile_data ? IsComplete(c, p) : CouldLead(c, p);
     return fits && (any || s.view->HasVoter(p.report.name)) && IsBetterOff(p, stall);

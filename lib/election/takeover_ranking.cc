@@ -133,6 +133,12 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   if (WaitedEnough(s, *best, ranked, counted))
     return {TakeoverDecision::kTake, s.set->self.name,
             best->from + " had priority but did not take over; " + DescribeAnswers(answers)};
+  if (const Peer* p = FindPeer(s, best->from);
+      p != nullptr && p->report.fenced && best->position.offset > s.frozen_at.offset)
+    return {TakeoverDecision::kBlocked, "",
+            best->from + " has the most data, but is fenced (" + DescribeAnswers(answers) +
+                "); run `mainstay unfence " + best->from +
+                "`, or stop its agent and run `mainstay failover --accept-loss`"};
   return {TakeoverDecision::kYield, best->from, DescribeAnswers(answers)};
 }
 

@@ -266,9 +266,10 @@ absl::Status Follower::Foreign(const std::string& cluster_id) {
   if (cluster_id.empty() || dir_.Empty()) return absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string own, dir_.SystemId());
   if (own == cluster_id || dir_.Unopened()) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat("the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ",
-                   cluster_id, ": they belong to another cluster. Move the directory away to clone again"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the data in ", dir_.path(), " have system identifier ", own, ", the cluster has ", cluster_id,
+      ": they belong to another cluster. Move the directory away to clone again, such as to ", dir_.path(),
+      ".aside"));
 }
 
 absl::Status Follower::Follow(Target target, MonoTime deadline) {

@@ -33,7 +33,8 @@ absl::StatusOr<Ancestry> WalComparer::CompareLogs(Connection* session, const Tar
       return out;
     }
     if (match == LogMatch::kGone) {
-      const bool behind = out.ancestor;
+      const bool behind =
+          out.ancestor || (!on_current && !logs.RecordBetween(at.timeline, shared, at.offset));
       out.ancestor = false;
       out.log_gone = behind;
       if (behind)

@@ -127,7 +127,9 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
     return absl::InternalError(options_.program + " says that it is not a replica after REPLICAOF");
   const uint64_t last = ToPosition(info.replication->offset);
   prober_.OnHandover();
-  const bool handed_over = all.ok() && peers_.HasWitness(BootClock().Now() < pause.until ? pause.end : last);
+  // During the pause only PINGs are added. A replica that misses one must not wait for a primary that has left.
+  const uint64_t written = BootClock().Now() < pause.until ? pause.end : last;
+  const bool handed_over = all.ok() && peers_.HasWitness(written);
   losses_.OnHandover(handed_over);
   position_.OnClosed(last, handed_over);
   if (!handed_over) position_.NoteClosed();  // a killed agent must not forget it
@@ -137,7 +139,7 @@ absl::StatusOr<LogEnd> RedisEngine::HandOver(MonoTime deadline) {
   if (!tidied.ok())
     Log(LogLevel::kWarn, "redis", "clients may still be connected to the old primary", {{"error", tidied}});
   peers_.HangUp();
-  return LogEnd{last, 0, true};
+  return LogEnd{grace_.began() ? written : last, 0, true};
 }
 
 // Saves the data of a server that is closed to clients into dump.rdb.

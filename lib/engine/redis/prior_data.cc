@@ -47,7 +47,7 @@ bool IsOld(absl::string_view name) {
 
 bool IsOwnFolder(absl::string_view name) {
   return IsOld(name) || absl::StartsWith(name, kBeforeRestore) || name == kRestoredFolder ||
-         name == kDamagedFolder || name == "appendonlydir";
+         absl::StartsWith(name, kUnreplicated) || name == kDamagedFolder || name == "appendonlydir";
 }
 
 // By their endings, because dbfilename and appendfilename are free.

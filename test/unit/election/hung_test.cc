@@ -50,6 +50,12 @@ TEST_F(StalledPrimary, YieldsOnlyToAMuchFasterVolume) {
   EXPECT_FALSE(Killed());
 }
 
+TEST_F(StalledPrimary, StaysIfItAcknowledgesAloneWithASyncSet) {
+  s_ = MakePrimary(kGuarded, std::nullopt);
+  AddPeer("c", kQuick);
+  EXPECT_FALSE(Killed());
+}
+
 TEST_F(StalledPrimary, AWriteFromBeforeTheStallProvesNothing) {
   AddPeer("a", StorageReport{.longest = ms(5), .age = ms(4500)});
   EXPECT_FALSE(Killed());

@@ -119,6 +119,13 @@ TEST(KnownLogs, TheFormerPrimarysLongerLogCountsIfAVoterHasRestarted) {
   EXPECT_THAT(DecidedAfter(s, From("a", 1100), From("c", 900, false)), HasSubstr("candidate.yield: a"));
 }
 
+TEST(KnownLogs, AFencedMemberWithTheFinalPositionIsNamed) {
+  State s = StoppedAt(Candidate(kGuarded), "a", 1100);
+  Prefer(&s, "a", 100);
+  s.peers[0].report.fenced = true;
+  EXPECT_THAT(DecidedAfter(s, From("a", 1100), From("c", 900)), HasSubstr("run `mainstay unfence a`"));
+}
+
 TEST(KnownLogs, AsyncWaitsForTheStoppedPrimaryAndThenSaysWhatItGivesUp) {
   State s = StoppedAt(Candidate(kAsync), "a", 1100);
   EXPECT_THAT(DecidedAfter(s, Refusal("a"), From("c", 900)),
