@@ -168,6 +168,20 @@ void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* 
   }
 }
 
+void AddStallWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* v) {
+  if (!extras.shim.connected && s.set->database) {
+    rpc::Warn(
+        v, problem::kShimUnreachable,
+        "The shim does not answer: the database cannot be started, stopped or fenced by this agent. Check "
+        "its container's log.");
+  }
+  if (extras.engine_stuck)
+    rpc::Warn(v, problem::kOperationHangs,
+              "A database operation of this agent hangs: check the database's log and its file system. This "
+              "member is hung; a stalled volume is a common cause.");
+  rpc::Warn(v, problem::kSlowStorage, extras.slow_storage);
+}
+
 // For as long as the alert about lost writes fires by default. Like the losses, it ends with the agent.
 void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
   if (s.phase != election::Phase::kPrimary || now >= s.attempt.started + std::chrono::hours(1)) return;
@@ -187,16 +201,7 @@ void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
 void FillWarnings(const State& s, const engine::Details& details, const ViewExtras& extras, MonoTime now,
                   rpc::StatusView* v) {
   auto warn = [v](const problem::Kind& kind, std::string text) { rpc::Warn(v, kind, std::move(text)); };
-  if (!extras.shim.connected && s.set->database) {
-    warn(problem::kShimUnreachable,
-         "The shim does not answer: the database cannot be started, stopped or fenced by this agent. Check "
-         "its container's log.");
-  }
-  if (extras.engine_stuck)
-    warn(problem::kOperationHangs,
-         "A database operation of this agent hangs: check the database's log and its file system. This "
-         "member is hung; a stalled volume is a common cause.");
-  warn(problem::kSlowStorage, extras.slow_storage);
+  AddStallWarnings(s, extras, v);
   AddLockWarnings(s, extras, v);
   AddSourceWarnings(s, extras, now, v);
   AddLossRisk(s, now, v);

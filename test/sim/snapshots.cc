@@ -71,6 +71,8 @@ void World::CheckTakeover(int m, std::string_view row) {
       !r.cluster_id.empty())
     return Fail("opens_behind", n.name + " takes over with less than the lock's final position");
   for (const election::FreezeAnswered& a : s.attempt.answers) {
+    if (nodes_[Index(a.from)].db.system != n.db.system)
+      continue;  // the undo of an upgrade has given those up
     for (const Log& head : heads_) {
       if (a.frozen && a.position.offset > 0 &&
           AcknowledgedPart(Index(a.from), head) > AcknowledgedPart(m, head))

@@ -93,8 +93,12 @@ TEST_P(SlowStorage, APromotionOnASlowVolumeIsNotGivenUp) {
     }
     return !next.empty();
   }));
+  // The probe that follows the freeze is still ahead of the promotion.
+  const int ran = c_.node(next).engine_worker->ran();
+  ASSERT_TRUE(c_.loop().RunUntilTrue(seconds(1), [&] { return c_.node(next).engine_worker->ran() > ran; }));
   c_.node(next).engine_worker->Hang(true);
   c_.loop().RunFor(seconds(30));
+  ASSERT_EQ(c_.driver(next).state().phase, election::Phase::kOpening) << c_.Dump();
   c_.node(next).engine_worker->Hang(false);
   c_.loop().RunFor(seconds(1));
   EXPECT_EQ(c_.Primary(), next) << c_.Dump();

@@ -39,6 +39,7 @@ void AddPeers(State* s) {
 State AfterCrash(Durability durability) {
   State s = Candidate(durability);
   AddPeers(&s);
+  s.caught_up = true;
   return s;
 }
 
@@ -52,7 +53,8 @@ State AfterHandover(const std::string& request) {
   return s;
 }
 
-Record Acquired(State s, const FreezeAnswered& answer) {
+Record Acquired(State s, FreezeAnswered answer) {
+  answer.whole = true;  // no member has restarted
   const Result result = Step(std::move(s), answer, kNow);
   const Record* written = Written(result);
   EXPECT_NE(written, nullptr) << Decided(result);
