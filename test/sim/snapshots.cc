@@ -63,10 +63,12 @@ void World::CheckTakeover(int m, std::string_view row) {
     return;
   }
   if (forced_until_ >= now_ || restored_ > 0 || r.site.following || election::HasFormerData(s)) return;
-  // In-memory data may be gone again since their freeze, and after a restart their position is only a lower bound.
-  if (r.release.complete && plan_.volatile_data == 0 && !logs_.Contains(n.db.log, final_) &&
+  // A term that wrote nothing ends with a part of an earlier term's log, which may never have been acknowledged.
+  const bool wrote = !r.start || r.start->offset != r.release.final.offset;
+  if (r.release.complete && wrote && plan_.volatile_data == 0 && !logs_.Contains(n.db.log, final_) &&
       !r.cluster_id.empty())
     return Fail("opens_behind", n.name + " takes over without the end of the log of " + r.release.from);
+  // After a restart, the position of in-memory data is only a lower bound.
   if (r.release.complete && !s.memory.rolled_back && s.frozen_at.offset < r.release.final.offset &&
       !r.cluster_id.empty())
     return Fail("opens_behind", n.name + " takes over with less than the lock's final position");
@@ -84,12 +86,12 @@ void World::CheckTakeover(int m, std::string_view row) {
 
 void World::NoteRecordAfterSnapshot(int m, const Record* before, bool acquired) {
   if (record_->release.complete) final_ = nodes_[m].db.log;
+  const bool same_holder = before != nullptr && before->holder_name == record_->holder_name;
+  if (!same_holder) orphaned_ = {};
   if (!acquired || went_back_ == 0 || heads_.empty()) return;
   const Log head = heads_.front();
   for (const Node& n : nodes_)
     if (logs_.Contains(n.db.log, head)) went_back_ &= ~(1U << n.index);
-  const bool same_holder = before != nullptr && before->holder_name == record_->holder_name;
-  if (!same_holder) orphaned_ = {};
   if (went_back_ == 0 || logs_.Contains(nodes_[m].db.log, head)) return;
   Trace(m, "WORLD acknowledged writes are lost: no member that answered has them");
   if (same_holder && forced_until_ < now_ && record_->durability != Durability::kAsync) orphaned_ = head;
