@@ -191,9 +191,8 @@ void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
     return;
   rpc::Warn(
       v, problem::kTookOverBehind,
-      s.set->self.name +
-          " took over without the last writes of the former primary, and nobody has accepted that loss. "
-          "Run `mainstay why` for the positions. This is reported for an hour, or until the next switchover");
+      "it took over without the last writes of the former primary, and nobody has accepted that loss. "
+      "Run `mainstay why` for the positions. This is reported for an hour, or until the next switchover");
 }
 
 }  // namespace

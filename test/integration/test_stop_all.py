@@ -121,7 +121,7 @@ class Async(Case):
         new = self.start_standbys()
         self.assertEqual(new.sql("SELECT id FROM mainstay_rows"), [(1,)])
         self.assertEqual(self.losses(), [(new.name, "takeover")])
-        self.assertIn("nobody has accepted that loss", new.ctl("status", "--check=all", check=False).stdout)
+        self.assertIn("nobody has accepted that loss", " ".join(new.ctl("status", "--check=all", check=False).stdout.split()))
 
     def test_a_switchover_is_no_loss(self):
         self.old.ctl("switchover", self.standbys[0].name)
