@@ -208,7 +208,15 @@ class Run {
       if (reply.ok() || !absl::IsUnavailable(reply.status())) break;
       std::this_thread::sleep_for(std::chrono::milliseconds(200));
     }
+    // The agent's timer and this one expire together, and the outcome must not depend on which is first.
+    if (reply.ok() && reply->unknown()) return absl::DeadlineExceededError(reply->message());
     return reply;
+  }
+
+  // Less than --timeout if the agent's own limit for a call is shorter.
+  Duration Waited() const {
+    const MonoTime now = BootClock().Now();
+    return end_ - now < std::chrono::seconds(1) ? common_.timeout : now - began_;
   }
 
   int Explain(const absl::Status& status) const {
@@ -230,7 +238,7 @@ class Run {
                                                   "; check `mainstay status` before you try again"));
       case absl::StatusCode::kDeadlineExceeded:
       case absl::StatusCode::kCancelled:
-        return Say(kExitUnknown, absl::StrCat("no answer within ", FormatDuration(common_.timeout),
+        return Say(kExitUnknown, absl::StrCat("no answer within ", FormatDuration(Waited()),
                                               ": it may or may not happen; check `mainstay status`"));
       default:
         return Say(kExitFailed, message);

@@ -22,17 +22,22 @@ void AdminRequests::Submit(const rpc::AdminCommand& command, Done done) {
   open.command = command;
   open.done = std::move(done);
   open.timeout = loop_->At(command.deadline, [this, id] {
-    Answer(id, AdminStatus::kFailed,
-           "no answer by the deadline; it may still happen: see `mainstay status` and `mainstay why`");
+    End(id, {.status = AdminStatus::kFailed,
+             .message =
+                 "no answer by the deadline; it may still happen: see `mainstay status` and `mainstay why`",
+             .unknown = true});
   });
   begin_(command);
 }
 
 void AdminRequests::Answer(const std::string& id, AdminStatus status, std::string message) {
+  End(id, {status, std::move(message)});
+}
+
+void AdminRequests::End(const std::string& id, const rpc::AdminAnswer& answer) {
   auto node = open_.extract(id);
   if (node.empty()) return;
   loop_->Cancel(node.mapped().timeout);
-  const rpc::AdminAnswer answer{status, std::move(message)};
   ended_(node.mapped().command, answer);
   node.mapped().done(answer);
 }

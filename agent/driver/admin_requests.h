@@ -39,6 +39,8 @@ class AdminRequests {
   void Close();
 
  private:
+  void End(const std::string& id, const rpc::AdminAnswer& answer);
+
   struct Open {
     rpc::AdminCommand command;
     Done done;

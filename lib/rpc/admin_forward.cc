@@ -16,16 +16,17 @@ namespace {
 
 using Done = std::function<void(absl::StatusOr<AdminAnswer>)>;
 
-AdminAnswer ToAnswer(const v1::AdminReply& reply) {
+absl::StatusOr<AdminAnswer> ToAnswer(const v1::AdminReply& reply) {
+  if (reply.unknown()) return absl::DeadlineExceededError(reply.message());
   switch (reply.status()) {
     case v1::ADMIN_STATUS_DONE:
-      return {election::AdminStatus::kDone, reply.message()};
+      return AdminAnswer{election::AdminStatus::kDone, reply.message()};
     case v1::ADMIN_STATUS_ACCEPTED:
-      return {election::AdminStatus::kAccepted, reply.message()};
+      return AdminAnswer{election::AdminStatus::kAccepted, reply.message()};
     case v1::ADMIN_STATUS_REFUSED:
-      return {election::AdminStatus::kRefused, reply.message()};
+      return AdminAnswer{election::AdminStatus::kRefused, reply.message()};
     default:
-      return {election::AdminStatus::kFailed, reply.message()};
+      return AdminAnswer{election::AdminStatus::kFailed, reply.message()};
   }
 }
 

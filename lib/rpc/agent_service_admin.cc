@@ -96,6 +96,7 @@ AgentService::Reactor* AgentService::Admin(Context* context, absl::StatusOr<Admi
       reply->set_status(ToProto(answer.status));
       reply->set_message(answer.message);
       reply->set_member(member);
+      reply->set_unknown(answer.unknown);
       for (const std::string& sentence : answer.left) reply->add_left(sentence);
     });
   };

@@ -66,6 +66,7 @@ struct AdminAnswer {
   election::AdminStatus status = election::AdminStatus::kFailed;
   std::string message;            // says what to do next unless done
   std::vector<std::string> left;  // kBroker: remaining differences from the declared state
+  bool unknown = false;           // kFailed: the deadline passed first, and it may still happen
 };
 
 // A query to the backup storage.

@@ -269,6 +269,10 @@ TEST_F(Cluster3, RefusalsFailuresAndSilenceHaveTheirCodes) {
   EXPECT_EQ(r.code, 5);
   EXPECT_THAT(r.err, HasSubstr("may or may not"));
   for (auto& done : kept) done({});
+  api.on_submit = [](const rpc::AdminCommand&, const auto& done) { done({.unknown = true}); };
+  r = Invoke({"resume", "--timeout", "900ms", "--address", Address("a")});
+  EXPECT_EQ(r.code, 5) << "the agent noticed the deadline first";
+  EXPECT_THAT(r.err, HasSubstr("may or may not"));
 }
 
 TEST_F(Cluster3, WithoutALeaderOnlyAFailoverIsPossible) {

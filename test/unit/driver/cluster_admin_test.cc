@@ -67,6 +67,20 @@ TEST(Cluster, PauseAndResume) {
   EXPECT_FALSE(c.driver(primary).board().Get()->paused);
 }
 
+TEST(AdminRequests, TheOutcomeAtTheDeadlineIsUnknown) {
+  SimLoop loop;
+  AdminRequests requests(
+      &loop, [](const auto&) {}, [](const auto&, const auto&) {});
+  std::vector<bool> unknown;
+  for (const char* id : {"fails", "hangs"}) {
+    requests.Submit({.id = id, .deadline = loop.Now() + seconds(1)},
+                    [&](const rpc::AdminAnswer& a) { unknown.push_back(a.unknown); });
+  }
+  requests.Answer("fails", AdminStatus::kFailed, "no");
+  loop.RunFor(seconds(2));
+  EXPECT_EQ(unknown, (std::vector{false, true}));
+}
+
 TEST(AdminRequests, ACollidingIdDoesNotTakeTheAnswerOfTheFirst) {
   SimLoop loop;
   int begun = 0;
