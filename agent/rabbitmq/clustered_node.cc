@@ -127,6 +127,9 @@ problem::List StopRisks(const MaintainerStatus& s, const std::string& self, Mono
   if (!s.requested.empty())
     unsafe(
         absl::StrCat("a ", s.requested == "anew" ? "reinit" : s.requested, " of ", self, " was requested"));
+  // `status` prints the maintenance lines of any member, whose copy of the plan may be a poll older than the
+  // leader's. The check must not pass under a line that says "repairing".
+  if (s.cluster_plan && s.stop_obstacle.empty()) unsafe(UnfinishedWork(*s.cluster_plan));
   // After a restart of the agent, the lock may still name this member although it does not lead.
   if (!s.leading && s.leader != self) return out;
   if (!s.leading || s.examined_at.is_past() || now - s.examined_at > kExaminedLately) {

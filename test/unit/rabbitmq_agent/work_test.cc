@@ -43,6 +43,16 @@ TEST(Work, NamesTheRestartTokenHolder) {
   EXPECT_THAT(WorkSentences(s), ElementsAre("restart of b: returned", "a does not see b"));
 }
 
+TEST(StopRisks, AMemberThatStillShowsARepairDoesNotCallTheNextStopSafe) {
+  MaintainerStatus s;
+  s.leader = "a";
+  s.cluster_plan.emplace();
+  EXPECT_THAT(StopRisks(s, "b", MonoTime()), IsEmpty());
+  s.cluster_plan->repair.emplace().name = "c";
+  EXPECT_THAT(problem::Risks(StopRisks(s, "b", MonoTime())),
+              ElementsAre(testing::HasSubstr("the repair of c has not ended")));
+}
+
 TEST(StopRisks, OnlyALeaderThatHasJustLookedCallsTheNextStopSafe) {
   const MonoTime now = MonoTime::FromNanos(0) + std::chrono::hours(1);
   MaintainerStatus s;

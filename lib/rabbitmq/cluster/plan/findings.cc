@@ -80,6 +80,8 @@ void OfQueues(const PlanContext& c, std::vector<std::string>* out, std::vector<s
   StoppedReplicas(c, out);
 }
 
+}  // namespace
+
 std::string UnfinishedWork(const ClusterPlan& m) {
   if (m.repair) return absl::StrCat("the repair of ", m.repair->name, " has not ended");
   if (m.removal) return absl::StrCat("the removal of ", m.removal->name, " has not ended");
@@ -87,8 +89,6 @@ std::string UnfinishedWork(const ClusterPlan& m) {
   if (m.force_boot) return absl::StrCat("the forced boot of ", m.force_boot->name, " has not ended");
   return m.tls_switch ? "all brokers are being restarted for a change of TLS" : "";
 }
-
-}  // namespace
 
 std::vector<std::string> Findings(const View& view, const std::optional<ClusterPlan>& cluster_plan,
                                   std::vector<std::string>* unusable_queues) {

@@ -70,6 +70,7 @@ std::vector<std::string> Findings(const View& view, const std::optional<ClusterP
 // listed, or that a replica is behind or does not vote. The second reports unfinished work, and missing members or replicas.
 std::string QueueDoubt(const View& view, const std::optional<ClusterPlan>& cluster_plan);
 std::string StopObstacle(const View& view, const std::optional<ClusterPlan>& cluster_plan);
+std::string UnfinishedWork(const ClusterPlan& m);  // the part of StopObstacle that the plan alone shows
 
 // After a full stop, describes which nodes the booting members wait for; "": none.
 std::string BootPlan(const View& view);
