@@ -132,6 +132,7 @@ class PostgresEngine : public Engine {
   // lifecycle.cc
   bool CheckDisksFull(MonoTime now);  // true if any volume is full
   absl::Status StartPrimary(election::Epoch epoch, MonoTime deadline);
+  absl::StatusOr<uint64_t> ServeUntilStandbyCatchesUp();  // returns a position that the WAL reaches
 
   // closed_standby.cc: a standby that refuses connections
   absl::StatusOr<LogEnd> FreezeStandby(const election::PersistentState& memory, MonoTime deadline);

@@ -87,17 +87,36 @@ absl::StatusOr<LogEnd> PostgresEngine::Reopen(const election::EngineRequest& op,
 
 // ---- stopping ----
 
+// A shutdown ends without the standbys that wal_sender_timeout drops, and lets none connect again. So a primary that
+// acknowledges alone first waits for one. If that takes long, the pools' clients go on meanwhile, as direct ones do.
+absl::StatusOr<uint64_t> PostgresEngine::ServeUntilStandbyCatchesUp() {
+  if (!conf_.role().primary || !grace_.began() || !conf_.role().names.names.empty())
+    return wal_.last_offset();
+  const uint64_t written = postmaster_.FlushedOr(wal_.last_offset());
+  absl::Status caught_up = postmaster_.AwaitCatchUp(&grace_, written, BootClock().Now() + seconds(1));
+  if (absl::IsDeadlineExceeded(caught_up)) {
+    pools_.Resume();
+    caught_up = postmaster_.AwaitCatchUp(&grace_, written, MonoTime::Never());
+    if (caught_up.ok()) pools_.Insist();
+  }
+  MAINSTAY_RETURN_IF_ERROR(caught_up);
+  return postmaster_.FlushedOr(written);
+}
+
 absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   BeginOperation();
   board_.SetActivity("stopping");
   conf_.LoadRole();
-  deadline += pools_.BeforeStop(BootClock().Now());
+  const MonoTime began = BootClock().Now();
+  const absl::StatusOr<uint64_t> written = ServeUntilStandbyCatchesUp();
+  deadline += pools_.BeforeStop(began);
   // If this fails, the successor is found as after a crash.
   const absl::StatusOr<Position> drained =
       conf_.role().leads_standbys() ? source_.Drain(std::min(deadline, BootClock().Now() + seconds(3)))
                                     : absl::UnavailableError("no standby leader");
   const absl::Status status =
-      postmaster_.StopClean(deadline, conf_.role().primary ? &grace_ : nullptr, wal_.last_offset());
+      written.ok() ? postmaster_.StopClean(deadline, conf_.role().primary ? &grace_ : nullptr, *written)
+                   : written.status();
   board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(status);
   if (drained.ok() && drained->in_recovery) return LogEnd{drained->offset, drained->timeline, true};

@@ -41,6 +41,7 @@ class Pools {
   absl::Status Hold(MonoTime began);
   // For a stop that cannot be refused: pauses the pools whether or not their transactions end.
   void Insist();
+  void Resume() { hold_.Close(); }
   // Insists if the stop follows a Hold that is not in force. Returns the time since `began`, which a clean stop
   // must not lack.
   Duration BeforeStop(MonoTime began);

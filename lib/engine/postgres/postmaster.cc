@@ -295,27 +295,29 @@ absl::Status Postmaster::AwaitSuccessor(GracePeriod* grace, uint64_t written) {
   return stopped;
 }
 
+uint64_t Postmaster::FlushedOr(uint64_t probed) {
+  const auto rows =
+      control_.Sql("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, BootClock().Now() + seconds(1));
+  return rows.ok() ? rows->lsn(0, 0) : probed;
+}
+
+absl::Status Postmaster::AwaitCatchUp(GracePeriod* grace, uint64_t written, MonoTime until) {
+  const auto all_lag = [&] {
+    bool lags = false;
+    for (const election::Member& m : peers_.members) {
+      if (m.name == options_.member || m.no_failover) continue;
+      const uint64_t received = ReceivedBy(m, BootClock().Now() + seconds(1));
+      if (received >= written) return false;
+      lags = lags || received != 0;
+    }
+    return lags;
+  };
+  while (grace->Lasts() && BootClock().Now() < grace->end() - guard_.Active().stop_timeout && all_lag())
+    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(100), until));
+  return absl::OkStatus();
+}
+
 absl::Status Postmaster::StopClean(MonoTime deadline, GracePeriod* grace, uint64_t written) {
-  // A shutdown ends without the standbys that wal_sender_timeout drops, and lets none connect again. So a primary
-  // that acknowledges alone first runs on until a standby has what is written now, or only stop_timeout is left.
-  if (grace != nullptr && grace->began() && conf_.role().names.names.empty()) {
-    const MonoTime began = BootClock().Now();
-    const auto now = control_.Sql("SELECT pg_catalog.pg_current_wal_flush_lsn()", {}, began + seconds(1));
-    if (now.ok()) written = now->lsn(0, 0);
-    const auto all_lag = [&] {
-      bool lags = false;
-      for (const election::Member& m : peers_.members) {
-        if (m.name == options_.member || m.no_failover) continue;
-        const uint64_t received = ReceivedBy(m, BootClock().Now() + seconds(1));
-        if (received >= written) return false;
-        lags = lags || received != 0;
-      }
-      return lags;
-    };
-    while (grace->Lasts() && BootClock().Now() < grace->end() - guard_.Active().stop_timeout && all_lag())
-      MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(100), MonoTime::Never()));
-    deadline += BootClock().Now() - began;
-  }
   slots_.CutOffConsumers(deadline);
   drop_sessions_();
   const MonoTime clean_until =

@@ -61,6 +61,10 @@ class Postmaster {
   absl::Status CloseIfLockedOut();  // has its own timeouts, since that of a freeze is too short
   bool LockedOut() const { return locked_out_; }
 
+  uint64_t FlushedOr(uint64_t probed);  // the end of the primary's WAL now, or `probed` if it does not answer
+  // Waits until a running standby has `written`, or only stop_timeout is left of `grace`. DeadlineExceeded: `until`
+  // came first.
+  absl::Status AwaitCatchUp(GracePeriod* grace, uint64_t written, MonoTime until);
   // A fast shutdown, then a kill. Within `grace`, the kill waits for a standby to have the WAL, which is known to
   // reach `written`.
   absl::Status StopClean(MonoTime deadline, GracePeriod* grace = nullptr, uint64_t written = 0);

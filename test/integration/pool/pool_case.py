@@ -120,7 +120,8 @@ def settled(c):
     """The primary, once any standby may take over."""
     primary = c.wait_ready(BOUND)
     names = {m.name for m in c.members if m is not primary and m.running()}
-    c.wait("all standbys vote", lambda: names <= set(c.record().get("voters", [])), BOUND)
+    if c.durability != "async":
+        c.wait("all standbys vote", lambda: names <= set(c.record().get("voters", [])), BOUND)
     return primary
 
 

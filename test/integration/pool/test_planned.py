@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """No client of a pool sees an error when the primary stops on purpose (docs/POOL.md)."""
 import os
+import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from archive_case import ArchivingCluster
 from base import BOUND, main, say
+from harness import Cluster
 from links.wire import self_signed
 from pool import pool_clients
 from pool.pool_case import PoolCase, progress, query, settled
@@ -166,6 +168,30 @@ class LongTransaction(PoolCase):
         say(f"the shutdown took {time.monotonic() - begun:.1f} s")
         self.assertEqual(primary.agent.popen.returncode, 0)
         self.assertRaises(psycopg2.Error, blocker.run, "COMMIT")
+        self.assertEqual(self.finish(clients), [], c.describe())
+
+
+class LaggingStandby(PoolCase):
+    def test_a_primary_that_waits_for_it_serves_on_and_loses_nothing(self):
+        c = self.make(Cluster(2, durability="async"))
+        c.overrides["election/handover"] = "2m"  # the grace period of an agent's SIGTERM
+        primary = self.start()
+        standby = next(m for m in c.members if m is not primary)
+        clients = self.clients()
+        receiver = standby.process("walreceiver")
+        os.kill(receiver, signal.SIGSTOP)
+        progress(c, clients)
+        with ThreadPoolExecutor() as threads:
+            stopped = threads.submit(primary.stop, 2 * BOUND)
+            try:
+                self.wait("the pool holds", lambda: self.pool.metric("mainstay_pool_pauses_total"))
+                progress(c, clients, 200)
+                self.assertLess(max(client.longest for client in clients), 20, "the pool resumed only at its own limit of 30 s")
+                self.assertFalse(stopped.done())
+            finally:
+                os.kill(receiver, signal.SIGCONT)
+            stopped.result()
+        self.assertIs(c.wait_primary(BOUND, other_than=primary), standby)
         self.assertEqual(self.finish(clients), [], c.describe())
 
 
