@@ -239,14 +239,21 @@ std::string AskRabbitmqParser(const std::map<std::string, std::string>& paramete
                       &ok);
 }
 
-// The agents accept such files, but the brokers of a new cluster would talk in plain text.
-bool LacksOnlyTheRoot(const engine::MemberTls& tls) {
+// Why the servers of a new cluster would talk in plain text with these files; "": they would not, or the files are
+// not on this machine.
+std::string ChainRefusal(const engine::MemberTls& tls, bool needs_root) {
   constexpr size_t kMaxChain = 2 << 20;
-  const std::string ca = ReadMountedFile(tls.ca, kMaxChain).value_or("");
-  const std::string chain = ReadMountedFile(tls.cert, kMaxChain).value_or("");
+  const auto ca = ReadMountedFile(tls.ca, kMaxChain), chain = ReadMountedFile(tls.cert, kMaxChain);
+  if (!tls.offered() || !ca.ok() || !chain.ok()) return "";
   const int64_t now = UnixMillis() / 1000;
-  return !net::ChainProblem(ca, chain, now).empty() &&
-         net::ChainProblem(net::WithTrustAnchors(ca), chain, now).empty();
+  if (const std::string problem = net::ChainProblem(net::WithTrustAnchors(*ca), *chain, now);
+      !problem.empty())
+    return absl::StrCat(tls.ca, " does not accept the certificate in ", tls.cert, " (", problem,
+                        "); add the CA that issued it to either file, or reissue it");
+  if (!needs_root || net::ChainProblem(*ca, *chain, now).empty()) return "";
+  return absl::StrCat(tls.ca,
+                      " has an intermediate CA without its root, which RabbitMQ needs for TLS between "
+                      "brokers; append the root CA's certificate to that file");
 }
 
 std::vector<std::string> RefusedByRabbitmq(const agent::RabbitmqConfig& config) {
@@ -254,11 +261,6 @@ std::vector<std::string> RefusedByRabbitmq(const agent::RabbitmqConfig& config) 
   for (auto left = guard.Unvalidated(); left.has_value() && !left->empty(); left = guard.Unvalidated())
     guard.MarkValidated(*left, AskRabbitmqParser(*left));
   std::vector<std::string> out = guard.Problems();
-  if (config.tls.offered() && LacksOnlyTheRoot(config.tls))
-    out.push_back(
-        absl::StrCat(config.tls.ca,
-                     " has an intermediate CA without its root, which RabbitMQ needs for TLS between "
-                     "brokers; append the root CA's certificate to that file"));
   const auto read = [&](const char* setting, const std::string& path, const auto& parse) {
     if (path.empty()) return;
     const absl::StatusOr<std::string> text = ReadTextFile(path, kMaxDefinitions);
@@ -288,7 +290,13 @@ std::vector<std::string> RefusedByServer(const agent::Config& config) {
       {engine::kRedis.section, RefusedByRedis},
       {engine::kRabbitmq.section, [](const agent::Config& c) { return RefusedByRabbitmq(c.rabbitmq); }}};
   for (const auto& [section, check] : kChecks) {
-    if (config.engine->has_server && section == config.engine->section) return check(config);
+    if (!config.engine->has_server || section != config.engine->section) continue;
+    std::vector<std::string> out = check(config);
+    const bool broker = section == engine::kRabbitmq.section;
+    if (std::string chain = ChainRefusal(broker ? config.rabbitmq.tls : config.database_tls, broker);
+        !chain.empty())
+      out.push_back(std::move(chain));
+    return out;
   }
   return {};
 }

@@ -329,6 +329,10 @@ class Configuration(unittest.TestCase):
             with open(os.path.join(folder, "ca.crt"), "a", encoding="utf-8") as f:
                 f.write(pathlib.Path(folder, "issuing root", "issuing root.crt").read_text(encoding="utf-8"))
             self.assertEqual(self.check({"tls_dir": folder})[0], 0)
+            pathlib.Path(folder, "ca.crt").write_bytes(pathlib.Path(folder, "issuing root", "issuing root.crt").read_bytes())
+            code, said = self.check({"tls_dir": folder})
+            self.assertEqual(code, 2, said)
+            self.assertIn("add the CA that issued it", said)
 
     def test_refusals_name_thing_value_and_remedy(self):
         self.assertEqual(self.check({})[0], 0, self.check({})[1])
