@@ -189,10 +189,12 @@ void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
   if (terms.empty() || terms.back().reason != election::kTakeBehindRow ||
       terms.back().epoch != s.attempt.epoch)
     return;
-  rpc::Warn(
-      v, problem::kTookOverBehind,
-      "it took over without the last writes of the former primary, and nobody has accepted that loss. "
-      "Run `mainstay why` for the positions. This is reported for an hour, or until the next switchover");
+  rpc::Warn(v, problem::kTookOverBehind,
+            "it took over without the end of the former primary's log, which may hold acknowledged writes, "
+            "and nobody "
+            "has accepted that loss. Run `mainstay why` for the positions. This is reported for an hour, or "
+            "until the "
+            "next switchover or restart of this agent");
 }
 
 }  // namespace

@@ -17,9 +17,8 @@ bool ComparesLogs(const State& s) {
 
 bool EndIsRecorded(const Record& r) { return r.release.released && r.release.complete; }
 
-bool OnRecordedLog(const State& s, const Name& name, const Position& p) {
-  return OnLineage(s, p) || VoterCounts(s, name, p);
-}
+// How long the holder's log was when it took the lock without voters; 0: not recorded.
+uint64_t TakenAt(const Record& r) { return FirstEpochOfTerm(r) ? r.history.back().offset : 0; }
 
 // All of that log was on the holder's disk. In a term without voters the former term's members are still on the
 // lineage until the holder opens, and may have more than it took over with.
@@ -27,11 +26,6 @@ bool CameFromHolder(const State& s, const FreezeAnswered& a) {
   const Record& r = *s.view;
   if (!a.frozen || !OnRecordedLog(s, a.from, a.position)) return false;
   return !r.voters.empty() || a.position.lineage >= FirstEpochOfTerm(r).value_or(r.epoch);
-}
-
-const FreezeAnswered* AnswerOf(const std::vector<FreezeAnswered>& all, const Name& name) {
-  const auto it = std::find_if(all.begin(), all.end(), [&](const auto& a) { return a.from == name; });
-  return it == all.end() ? nullptr : &*it;
 }
 
 bool Frozen(const FreezeAnswered* a) { return a != nullptr && a->frozen; }
@@ -61,6 +55,10 @@ std::string AcceptLossOn(const State& s, const std::vector<FreezeAnswered>& all)
 
 }  // namespace
 
+bool OnRecordedLog(const State& s, const Name& name, const Position& p) {
+  return OnLineage(s, p) || VoterCounts(s, name, p);
+}
+
 void NoteCaughtUp(State& s) {
   const Position mine = OwnPosition(s);
   const Position& target = s.catch_up_to;
@@ -80,6 +78,7 @@ bool OlderThanTerm(const State& s, const Position& holder) {
   const Record& r = *s.view;
   if (!ComparesLogs(s) || s.set->volatile_data || (r.base > 0 && r.base == r.upgrade.since)) return false;
   if (r.start) return holder.offset < r.start->offset;
+  if (holder.offset < TakenAt(r)) return true;
   return r.base >= FirstEpochOfTerm(r).value_or(r.epoch) && holder.lineage < r.base;
 }
 
@@ -91,6 +90,26 @@ const FreezeAnswered* AheadOfHolder(const State& s, const std::vector<FreezeAnsw
     return CameFromHolder(s, a) && a.position.offset > holder->position.offset;
   });
   return it == all.end() ? nullptr : &*it;
+}
+
+// Nothing was acknowledged in that term, so the log of the term before is still the latest. The holder may have
+// won it with an older volume while the others were away, or may have got one since.
+std::vector<const FreezeAnswered*> AheadOfUnopenedHolder(const State& s,
+                                                         const std::vector<FreezeAnswered>& all) {
+  const Record& r = *s.view;
+  const FreezeAnswered* holder = AnswerOf(all, r.holder_name);
+  if (!ComparesLogs(s) || EndIsRecorded(r) || !r.voters.empty() || TakenAt(r) == 0) return {};
+  if (!Frozen(holder) || holder->whole || holder->position.offset == 0) return {};
+  const Epoch term = r.history.back().epoch;
+  const auto opened = [&](const FreezeAnswered& a) { return a.position.lineage >= term; };
+  if (r.base >= term || r.base == r.upgrade.since || std::any_of(all.begin(), all.end(), opened)) return {};
+  std::vector<const FreezeAnswered*> ahead;
+  for (const FreezeAnswered& a : all) {
+    const uint64_t end = a.position.offset;
+    if (a.frozen && OnLineage(s, a.position) && end > holder->position.offset && end >= TakenAt(r))
+      ahead.push_back(&a);
+  }
+  return ahead;
 }
 
 std::optional<TakeoverDecision> AwaitOtherLogs(const State& s, const std::vector<FreezeAnswered>& all,
@@ -114,26 +133,44 @@ std::optional<TakeoverDecision> RefuseOlderData(const State& s, const std::vecto
                                                 bool over) {
   if (!SyncMode(s)) return std::nullopt;
   const Record& r = *s.view;
+  const bool answers_due = s.attempt.answers.size() < s.attempt.asked && !over;
+  const TakeoverDecision wait{TakeoverDecision::kWait, "", "waiting for the others"};
+  if (const auto ahead = AheadOfUnopenedHolder(s, all); !ahead.empty())
+    return answers_due ? wait : Best(s, all, false, ahead);
   const FreezeAnswered* holder = AnswerOf(all, r.holder_name);
   if (r.voters.empty() && !EndIsRecorded(r) && Frozen(holder) && holder->position.offset != 0 &&
       (OlderThanTerm(s, holder->position) || AheadOfHolder(s, all) != nullptr)) {
-    return TakeoverDecision{TakeoverDecision::kBlocked, "",
-                            "the volume of " + r.holder_name +
-                                " is older than its last term, in which it acknowledged writes alone (" +
-                                DescribeAnswers(all) + "); give it its latest volume back, or " +
-                                AcceptLossOn(s, all)};
+    if (answers_due) return wait;
+    return TakeoverDecision{
+        TakeoverDecision::kBlocked, "",
+        "the volume of " + r.holder_name +
+            " is older than its last term, in which it may have acknowledged writes alone (" +
+            DescribeAnswers(all) + "); give it its latest volume back, or " + AcceptLossOn(s, all)};
   }
   const bool somebody_has_it = std::any_of(all.begin(), all.end(), [&](const FreezeAnswered& a) {
     return a.frozen && OnRecordedLog(s, a.from, a.position) && !LacksFinalPosition(s, a.position);
   });
   if (somebody_has_it || !LacksFinalPosition(s, s.frozen_at)) return std::nullopt;
-  if (s.attempt.answers.size() < s.attempt.asked && !over)
-    return TakeoverDecision{TakeoverDecision::kWait, "", "waiting for the others"};
+  if (answers_due) return wait;
   return TakeoverDecision{
       TakeoverDecision::kBlocked, "",
       r.release.from + " stopped at log position " + std::to_string(r.release.final.offset) +
           ", and no member that answers has its log up to there (" + DescribeAnswers(all) + "); start " +
           r.release.from + " with its latest volume, or " + AcceptLossOn(s, all)};
+}
+
+// It cannot take over itself, because it may be a clone of an earlier primary.
+std::optional<TakeoverDecision> RefuseBehindClone(const State& s, const std::vector<FreezeAnswered>& all) {
+  const auto clone = std::find_if(all.begin(), all.end(), [&](const FreezeAnswered& a) {
+    return a.frozen && a.position.lineage == 0 && a.prior_history.empty() &&
+           a.position.offset > s.frozen_at.offset;
+  });
+  if (!ComparesLogs(s) || clone == all.end()) return std::nullopt;
+  return TakeoverDecision{
+      TakeoverDecision::kBlocked, "",
+      clone->from + " was just cloned, and has a longer log than the voters, which have restarted (" +
+          DescribeAnswers(all) + "); start " + s.view->holder_name + " with its latest volume, or " +
+          AcceptLossOn(s, all)};
 }
 
 TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnswered>& all, bool over,
@@ -150,8 +187,8 @@ TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnsw
     return {asked ? TakeoverDecision::kWait : TakeoverDecision::kBlocked, "",
             "waiting up to " + Seconds(LeaseWait(s) * kMostLeasesToWait) + " for " + r.release.from +
                 ", which stopped at log position " + std::to_string(r.release.final.offset) +
-                " with writes that no other member has (" + DescribeAnswers(all) +
-                "); to give them up now, " + AcceptLossOn(s, all)};
+                ", further than any member that answers (" + DescribeAnswers(all) +
+                "); to give up the rest now, " + AcceptLossOn(s, all)};
   }
   take.behind =
       lacks_end || std::any_of(all.begin(), all.end(), [&](const FreezeAnswered& a) {

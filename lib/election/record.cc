@@ -57,10 +57,12 @@ OrderedJson ToJson(const Member& m) {
 }
 
 OrderedJson ToJson(const HistoryEntry& h) {
-  return OrderedObject({{"epoch", h.epoch},
-                        {"holder", h.holder},
-                        {"reason", Cut(h.reason, kMaxReasonBytes)},
-                        {"unix_ms", h.unix_ms}});
+  OrderedJson out = OrderedObject({{"epoch", h.epoch},
+                                   {"holder", h.holder},
+                                   {"reason", Cut(h.reason, kMaxReasonBytes)},
+                                   {"unix_ms", h.unix_ms}});
+  if (h.offset != 0) out["offset"] = h.offset;
+  return out;
 }
 
 OrderedJson ToJson(const DurabilityRequest& d) {
@@ -231,6 +233,9 @@ absl::Status ReadHistory(const JsonView& from, Record* out) {
     MAINSTAY_ASSIGN_OR_RETURN(h.holder, ReadName(one, "holder", true));
     MAINSTAY_ASSIGN_OR_RETURN(h.reason, one.StringOr("reason", kMaxReasonBytes, ""));
     MAINSTAY_ASSIGN_OR_RETURN(h.unix_ms, one.IntOr("unix_ms", INT64_MIN, INT64_MAX, 0));
+    if (one.Has("offset")) {
+      MAINSTAY_ASSIGN_OR_RETURN(h.offset, one.Uint("offset", UINT64_MAX));
+    }
     out->history.push_back(std::move(h));
   }
   return absl::OkStatus();

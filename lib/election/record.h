@@ -103,6 +103,8 @@ struct HistoryEntry {
   Name holder;
   std::string reason;   // row id of the decision
   int64_t unix_ms = 0;  // wall clock, for display
+  // Of the holder's log when it took the lock without voters (rule S9); 0: not recorded. Older agents drop it.
+  uint64_t offset = 0;
   friend bool operator==(const HistoryEntry&, const HistoryEntry&) = default;
 };
 

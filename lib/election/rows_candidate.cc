@@ -82,6 +82,7 @@ void ActTake(Context& c) {
   s.memory.max_epoch = std::max(s.memory.max_epoch, s.attempt.epoch);
   Record r = AcquiredRecord(c);
   NameFrozenVoters(c, &r);
+  if (sync && !r.start && !HasFormerData(s)) r.history.back().offset = s.frozen_at.offset;
   Acquire(c, std::move(r), /*in_place=*/false);
 }
 

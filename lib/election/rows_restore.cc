@@ -33,7 +33,9 @@ bool Restoring(const State& s) {
 static bool StoppedForRestore(const Context& c) { return Restoring(c.s) && StoppedForHandover(c.s); }
 
 static bool TermIsNew(const State& s) {
-  return s.view->epoch > s.restore->old_epoch && s.view->voters.empty() && !s.writes.sync_uncertain;
+  // A raised epoch alone would leave the history with the position of the former data (S9).
+  return FirstEpochOfTerm(*s.view).value_or(0) > s.restore->old_epoch && s.view->voters.empty() &&
+         !s.writes.sync_uncertain;
 }
 
 bool RestoreNewTerm(const Context& c) { return StoppedForRestore(c) && MayWrite(c) && !TermIsNew(c.s); }

@@ -129,9 +129,11 @@ bool SelfComplete(const State& s) {
   const Position mine = OwnPosition(s);
   if (HasFormerData(s)) return Undoes(s) && mine.offset >= r.upgrade.end;
   if (LacksFinalPosition(s, mine)) return false;
-  if (r.holder_name == s.set->self.name &&
-      (OlderThanTerm(s, mine) || AheadOfHolder(s, Answers(s)) != nullptr))
-    return false;
+  if (r.holder_name == s.set->self.name) {
+    const std::vector<FreezeAnswered> all = Answers(s);
+    if (OlderThanTerm(s, mine) || AheadOfHolder(s, all) != nullptr || !AheadOfUnopenedHolder(s, all).empty())
+      return false;
+  }
   if (UnopenedMine(s)) return true;
   if (!OnLineage(s, mine)) return false;
   // The data of the holder itself: whatever was acknowledged in this term was flushed here first.

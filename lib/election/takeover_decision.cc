@@ -86,10 +86,10 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
 // their freezes delays its own attempt, so with many candidates it might never get a turn.
 TakeoverDecision DecideSole(const State& s, const std::vector<FreezeAnswered>& all, bool over) {
   const Name& holder = s.view->holder_name;
-  const auto its = std::find_if(all.begin(), all.end(), [&](const auto& a) { return a.from == holder; });
-  if (its == all.end() && !over && holder != s.set->self.name)
+  const FreezeAnswered* its = AnswerOf(all, holder);
+  if (its == nullptr && !over && holder != s.set->self.name)
     return {TakeoverDecision::kWait, "", "waiting for " + holder};
-  if (its != all.end() && its->frozen && holder != s.set->self.name && !NoFailover(s, holder) &&
+  if (its != nullptr && its->frozen && holder != s.set->self.name && !NoFailover(s, holder) &&
       OnLineage(s, its->position))
     return {TakeoverDecision::kYield, holder, DescribeAnswers(all)};
   return {TakeoverDecision::kBlocked, "",
@@ -123,7 +123,7 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
   for (const FreezeAnswered& a : all) {
     if (!r.HasVoter(a.from) && !InjectedBug(Bug::kIgnoreRecord)) continue;
     voters_heard++;
-    if (a.frozen && (OnLineage(s, a.position) || VoterCounts(s, a.from, a.position))) counted.push_back(&a);
+    if (a.frozen && OnRecordedLog(s, a.from, a.position)) counted.push_back(&a);
   }
   int32_t need = r.freeze;
   if (InjectedBug(Bug::kFewer)) need--;
@@ -153,7 +153,8 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
     if (a.frozen && OnLineage(s, a.position) && a.position.offset > longest &&
         !InjectedBug(Bug::kTrustsVolume))
       counted.push_back(&a);
-  return Best(s, all, false, counted);
+  const TakeoverDecision best = Best(s, all, false, counted);
+  return best.choice == TakeoverDecision::kTake ? RefuseBehindClone(s, all).value_or(best) : best;
 }
 
 // Every member of the record froze and reported its position, or that it has no data.

@@ -15,21 +15,28 @@ inline constexpr int kMostLeasesToWait = 6;  // for a member that may have more,
 
 bool NoFailover(const State& s, const Name& n);
 std::vector<FreezeAnswered> Answers(const State& s);
+const FreezeAnswered* AnswerOf(const std::vector<FreezeAnswered>& all, const Name& name);  // or null
 std::string DescribeAnswers(const std::vector<FreezeAnswered>& answers);
 TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers, bool by_lineage,
                       const std::vector<const FreezeAnswered*>& counted);
 
 // ---- what is known to exist (known_logs.cc), rule S9. `all` includes this member's own answer. ----
+bool OnRecordedLog(const State& s, const Name& name, const Position& p);
 bool LacksFinalPosition(const State& s, const Position& p);  // that of a primary that has stopped cleanly
 bool OlderThanTerm(const State& s, const Position& holder);  // by what the record says of its holder's data
 // A member that has more of the holder's log than the holder itself, or null.
 const FreezeAnswered* AheadOfHolder(const State& s, const std::vector<FreezeAnswered>& all);
+// The members that go before a holder that took the lock without voters and restarted before it opened.
+std::vector<const FreezeAnswered*> AheadOfUnopenedHolder(const State& s,
+                                                         const std::vector<FreezeAnswered>& all);
 // For a decision that rests on data that are not known to be whole: waits for members that may have more.
 std::optional<TakeoverDecision> AwaitOtherLogs(const State& s, const std::vector<FreezeAnswered>& all,
                                                bool over, MonoTime now);
-// With a sync set: blocks if no member that answers has all that is known to exist.
+// With a sync set: passes over a holder with less than is known to exist, or blocks if nobody has all of it.
 std::optional<TakeoverDecision> RefuseOlderData(const State& s, const std::vector<FreezeAnswered>& all,
                                                 bool over);
+// If the voters are not known to be whole: blocks beside a longer log that has not noted its term yet.
+std::optional<TakeoverDecision> RefuseBehindClone(const State& s, const std::vector<FreezeAnswered>& all);
 // In `async`: if more is known to exist, turns `take` into a wait for it, or into a takeover that is `behind`.
 TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnswered>& all, bool over,
                                     MonoTime now, TakeoverDecision take);

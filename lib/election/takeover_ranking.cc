@@ -90,6 +90,11 @@ std::vector<FreezeAnswered> Answers(const State& s) {
   return all;
 }
 
+const FreezeAnswered* AnswerOf(const std::vector<FreezeAnswered>& all, const Name& name) {
+  const auto it = std::find_if(all.begin(), all.end(), [&](const auto& a) { return a.from == name; });
+  return it == all.end() ? nullptr : &*it;
+}
+
 std::string DescribeAnswers(const std::vector<FreezeAnswered>& answers) {
   std::string out;
   for (const FreezeAnswered& a : answers) {
@@ -122,7 +127,9 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
     return {TakeoverDecision::kBlocked, "", "no eligible member has the data: " + DescribeAnswers(answers)};
   const FreezeAnswered* best = BestRanked(s, able, ranked);
   // Offsets of different lineages are not comparable, so the winner needs the longest log of the newest one.
-  const bool stands = SyncMode(s) || !by_lineage || NewerDataMayExist(s);
+  // Data that were never opened would become a second cluster beside those that were.
+  const bool second_cluster = best->position.lineage == 0 && newest.first != 0;
+  const bool stands = SyncMode(s) || !by_lineage || NewerDataMayExist(s) || second_cluster;
   const bool behind = ranked ? stands && std::pair(best->position.lineage, best->position.offset) < newest
                              : best->position.offset < longest;
   if (behind)

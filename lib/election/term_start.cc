@@ -6,15 +6,14 @@
 // A frozen position is the end of a whole record, because that is where the new log branches off.
 #include <algorithm>
 
-#include "lib/election/core_internal.h"
+#include "lib/election/takeover_internal.h"
 
 namespace mainstay::election {
 namespace {
 
 const FreezeAnswered* FrozenAnswer(const State& s, const Name& name) {
-  const auto it = std::find_if(s.attempt.answers.begin(), s.attempt.answers.end(),
-                               [&](const FreezeAnswered& a) { return a.from == name && a.frozen; });
-  return it == s.attempt.answers.end() ? nullptr : &*it;
+  const FreezeAnswered* answer = AnswerOf(s.attempt.answers, name);
+  return answer != nullptr && answer->frozen ? answer : nullptr;
 }
 
 // Without the record, or against its rules, only equal lineages are known to be one log.

@@ -21,8 +21,8 @@ MAINSTAY_PROBLEM(kNoFailover, "cluster.no-failover", kFailover, kRisk, kLasting,
     "No member could take over now",
     "Bring a replica back, or wait until it has caught up.")
 MAINSTAY_PROBLEM(kTookOverBehind, "cluster.writes-lost", kFailover, kRisk, kLasting,
-    "Within the last hour, the primary took over without writes that another member was known to have",
-    "Check what the application has lost; `mainstay why` has the positions.")
+    "Within the last hour, the primary took over with a shorter log than another member was known to have",
+    "Check whether the application has lost writes; `mainstay why` has the positions.")
 MAINSTAY_PROBLEM(kForeignAgent, "cluster.foreign-agent", kMember, kWarning, kLasting,
     "An address belongs to an agent of another cluster",
     "Correct the address.")

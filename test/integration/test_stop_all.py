@@ -109,7 +109,7 @@ class Async(Case):
         self.stop([self.old])
         for m in self.standbys:
             m.start()
-        self.c.wait_decision(self.standbys, "with writes that no other member has", timeout=BOUND)
+        self.c.wait_decision(self.standbys, "further than any member that answers", timeout=BOUND)
         self.start_the_old_primary()
         self.assertEqual(self.c.primary().sql("SELECT id FROM mainstay_rows ORDER BY id"), [(1,), (2,)])
         self.assertEqual(self.losses(), [])

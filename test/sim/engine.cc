@@ -103,6 +103,7 @@ void World::EngineStage(int m) {
         break;
       }
       KillDb(m, false);
+      NoteFenceKill(m);
       n.db.dead = false;
       break;
     case EngineOp::kCheckpoint:

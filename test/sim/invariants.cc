@@ -191,8 +191,6 @@ void World::CheckSets(const char* when) {
 
 void World::CheckEngine(int m, const election::EngineRequest& op) {
   const Node& n = nodes_[m];
-  // A primary that lost its lease has failed, even if it acknowledges once more before the kill.
-  if (op.op == EngineOp::kKill) Disturb({.kind = FaultKind::db_crash}, m);
   const bool opens = op.op == EngineOp::kPromote || op.op == EngineOp::kReopen;
   const bool acts = opens || op.op == EngineOp::kBootstrap || op.op == EngineOp::kFollow ||
                     op.op == EngineOp::kLeadStandbys;
@@ -210,8 +208,11 @@ void World::CheckStep(int m, const election::Event& event, Epoch open_before, bo
                       MonoTime permit_before) {
   const Node& n = nodes_[m];
   const election::State& s = n.state;
+  const auto* done = std::get_if<election::StoreDone>(&event);
+  if (done != nullptr && done->op != election::StoreOp::kRead &&
+      done->outcome == election::StoreOutcome::kUnknown)
+    nodes_[m].unanswered_at = now_;
   if (s.permit_until > permit_before) {
-    const auto* done = std::get_if<election::StoreDone>(&event);
     const bool write = done != nullptr && done->op != election::StoreOp::kRead &&
                        done->outcome == election::StoreOutcome::kOk;
     const int64_t sent = std::max(n.store_sent_ok, n.promise_sent);

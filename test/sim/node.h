@@ -125,8 +125,9 @@ struct Node {
   Epoch slots_from = 0;    // it discarded a whole timeline, and has no slot for connections of earlier epochs
   Epoch stored_site = 0;   // the highest Site::since that any disk of it ever had
   bool relied_on = false;  // see standbys.cc
-  int64_t calm_at = 0;     // when the last fault that touched it is long enough ago
-  struct Volume {          // see snapshots.cc
+  int64_t unanswered_at = -1;  // when a write of the lock last ended without an answer
+  int64_t calm_at = 0;         // when the last fault that touched it is long enough ago
+  struct Volume {              // see snapshots.cc
     Database db;
     election::PersistentState durable;
   };

@@ -190,6 +190,11 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"second", 45111075},    // the checker called a primary healthy that was killed when its lease expired
     {"lock", 46050315},      // a paused agent bootstrapped a second cluster on a report that had queued up
     {"everything", 47360941},  // an epoch was used again after its record and its holder's volume were lost
+    {"snapshots", 53000038},   // a winner without voters got an older volume before it opened
+    {"snapshots", 53000324},   // the same
+    {"snapshots", 53000160},   // it won with an older volume, restarted, and ignored those that had returned
+    {"snapshots", 55000028},   // only a new clone, which had not noted its term yet, had the last writes
+    {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same
     {"undos", 34470514},       // in async, a deleted lock took back an undo while its member was away

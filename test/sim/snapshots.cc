@@ -4,6 +4,7 @@
 // - overwritten: If the holder itself has lost acknowledged writes, no member that has them is rewound or cloned
 // Writes that only members have which do not answer are lost by such a takeover: nobody can know of them.
 #include <algorithm>
+#include <tuple>
 
 #include "test/sim/world.h"
 
@@ -124,7 +125,7 @@ void World::PutSnapshotsRight() {
   const bool led = std::any_of(nodes_.begin(), nodes_.end(), [](const Node& n) { return n.state.lead; });
   if (led || waited < 30 || !(end_is_gone || restored_volumes_)) return;
   const auto log = [](const Node& n) {
-    return std::pair(std::max(n.state.memory.lineage, n.state.memory.held), n.db.log.end);
+    return std::tuple(!n.db.broken, std::max(n.state.memory.lineage, n.state.memory.held), n.db.log.end);
   };
   const auto best = std::max_element(nodes_.begin(), nodes_.end(),
                                      [&](const Node& a, const Node& b) { return log(a) < log(b); });

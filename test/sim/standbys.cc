@@ -49,6 +49,13 @@ void World::Disturb(const Fault& f, int m) {
   }
 }
 
+// Requests to the lock are also lost at random, without a fault of the plan. If that costs a primary its lease, the
+// fence must end its server (R3), which then cannot acknowledge. No other kill excuses anything.
+void World::NoteFenceKill(int m) {
+  Node& n = nodes_[m];
+  if (n.unanswered_at >= 0 && now_ < n.unanswered_at + Lease()) n.relied_on = false;
+}
+
 void World::CheckAlone(int p, const SyncConfig& cfg) {
   const bool noisy = plan_.msg_loss_pm + plan_.msg_slow_pm + plan_.engine_fail_pm + plan_.wal_slow_pm > 0;
   if (noisy || live_phase_ || other_ != nullptr || record_ == nullptr) return;

@@ -295,6 +295,7 @@ class World {
   // ---- standbys.cc ----
   int64_t Lease() const;
   void Disturb(const Fault& f, int m);
+  void NoteFenceKill(int m);
   void CheckAlone(int p, const SyncConfig& cfg);
   Record AsRead(int m) const;
   // ---- liveness.cc ----
