@@ -3,6 +3,7 @@
 // S10: docs/ARCHITECTURE.md).
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "lib/election/takeover_internal.h"
 
@@ -159,18 +160,27 @@ std::optional<TakeoverDecision> RefuseOlderData(const State& s, const std::vecto
           r.release.from + " with its latest volume, or " + AcceptLossOn(s, all)};
 }
 
-// It cannot take over itself, because it may be a clone of an earlier primary.
-std::optional<TakeoverDecision> RefuseBehindClone(const State& s, const std::vector<FreezeAnswered>& all) {
+// A member notes its lineage only after it has begun to stream. Until then it cannot take over itself, because it
+// may be a clone of an earlier primary.
+TakeoverDecision CheckNewClones(const State& s, const std::vector<FreezeAnswered>& all,
+                                TakeoverDecision take) {
+  if (take.choice != TakeoverDecision::kTake || !ComparesLogs(s) || s.set->volatile_data ||
+      EndIsRecorded(*s.view))
+    return take;
   const auto clone = std::find_if(all.begin(), all.end(), [&](const FreezeAnswered& a) {
-    return a.frozen && a.position.lineage == 0 && a.prior_history.empty() &&
-           a.position.offset > s.frozen_at.offset;
+    const Peer* p = FindPeer(s, a.from);
+    const bool of_cluster =
+        a.prior_history.empty() && (p == nullptr || p->report.system_id == s.view->cluster_id);
+    return a.frozen && of_cluster && a.position.lineage == 0 && a.position.offset > s.frozen_at.offset;
   });
-  if (!ComparesLogs(s) || clone == all.end()) return std::nullopt;
-  return TakeoverDecision{
-      TakeoverDecision::kBlocked, "",
-      clone->from + " was just cloned, and has a longer log than the voters, which have restarted (" +
-          DescribeAnswers(all) + "); start " + s.view->holder_name + " with its latest volume, or " +
-          AcceptLossOn(s, all)};
+  if (clone == all.end()) return take;
+  take.behind = true;
+  if (!SyncMode(s)) return take;
+  return {TakeoverDecision::kBlocked, "",
+          clone->from +
+              " was just cloned, and has a longer log than the members that have restarted since (" +
+              DescribeAnswers(all) + "); start " + s.view->holder_name + " with its latest volume, or " +
+              AcceptLossOn(s, all)};
 }
 
 TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnswered>& all, bool over,
@@ -197,7 +207,7 @@ TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnsw
         return a.frozen && comparable && OnLineage(s, a.position) && a.position.offset > s.frozen_at.offset;
       });
   if (lacks_end) take.why += "; " + r.release.from + " stopped at " + std::to_string(r.release.final.offset);
-  return take;
+  return CheckNewClones(s, all, std::move(take));
 }
 
 // A primary flushes its log before it sends it, so a replica never has more than the primary that it streamed

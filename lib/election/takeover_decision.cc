@@ -153,8 +153,7 @@ TakeoverDecision DecideSync(const State& s, const std::vector<FreezeAnswered>& a
     if (a.frozen && OnLineage(s, a.position) && a.position.offset > longest &&
         !InjectedBug(Bug::kTrustsVolume))
       counted.push_back(&a);
-  const TakeoverDecision best = Best(s, all, false, counted);
-  return best.choice == TakeoverDecision::kTake ? RefuseBehindClone(s, all).value_or(best) : best;
+  return CheckNewClones(s, all, Best(s, all, false, counted));
 }
 
 // Every member of the record froze and reported its position, or that it has no data.
@@ -283,10 +282,10 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
     return {TakeoverDecision::kBlocked, "",
             later + " has data of a later epoch than the record's: " + DescribeAnswers(all)};
   if (SelfComplete(s)) {
-    if (auto wait = DataAreWhole(s) || forced ? std::nullopt : AwaitOtherLogs(s, all, over, now))
-      return *wait;
-    return {TakeoverDecision::kTake, s.set->self.name,
-            "has every write of this term (" + DescribeAnswers(all) + ")"};
+    TakeoverDecision take{TakeoverDecision::kTake, s.set->self.name,
+                          "has every write of this term (" + DescribeAnswers(all) + ")"};
+    if (DataAreWhole(s) || forced) return take;
+    return AwaitOtherLogs(s, all, over, now).value_or(CheckNewClones(s, all, std::move(take)));
   }
   if (forced) return DecideAsync(s, all, over, true, now);
   if (Undoes(s))

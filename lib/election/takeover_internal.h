@@ -35,8 +35,9 @@ std::optional<TakeoverDecision> AwaitOtherLogs(const State& s, const std::vector
 // With a sync set: passes over a holder with less than is known to exist, or blocks if nobody has all of it.
 std::optional<TakeoverDecision> RefuseOlderData(const State& s, const std::vector<FreezeAnswered>& all,
                                                 bool over);
-// If the voters are not known to be whole: blocks beside a longer log that has not noted its term yet.
-std::optional<TakeoverDecision> RefuseBehindClone(const State& s, const std::vector<FreezeAnswered>& all);
+// For a `take` that rests on such data: blocks it beside a new clone with a longer log, or marks it `behind` in `async`.
+TakeoverDecision CheckNewClones(const State& s, const std::vector<FreezeAnswered>& all,
+                                TakeoverDecision take);
 // In `async`: if more is known to exist, turns `take` into a wait for it, or into a takeover that is `behind`.
 TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnswered>& all, bool over,
                                     MonoTime now, TakeoverDecision take);
