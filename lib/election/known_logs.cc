@@ -189,8 +189,9 @@ TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnsw
   const Record& r = *s.view;
   const FreezeAnswered* stopped = AnswerOf(all, r.release.from);
   // In-memory data that were loaded from files know only a lower bound of their position, so even the files that
-  // the primary saved at its stop may fall short of the final position.
-  const bool best_files = s.memory.rolled_back && Frozen(stopped) && stopped->position.offset != 0;
+  // the primary saved at its stop may fall short of the final position. Files of an earlier term are not those.
+  const bool best_files = s.memory.rolled_back && Frozen(stopped) && stopped->position.offset != 0 &&
+                          stopped->position.lineage >= r.release.final.lineage;
   const bool lacks_end = LacksFinalPosition(s, s.frozen_at) && !best_files;
   if (lacks_end && !Frozen(stopped) && now < s.seen_at + LeaseWait(s) * kMostLeasesToWait) {
     const bool asked = !over && stopped == nullptr;
@@ -215,7 +216,7 @@ TakeoverDecision CheckAsyncTakeover(const State& s, const std::vector<FreezeAnsw
 bool PrimaryMustHaveLocalLog(const State& s) {
   const Record& r = *s.view;
   const Epoch lineage = s.memory.lineage;
-  if (!ComparesLogs(s) || !SyncMode(s) || lineage <= s.memory.held || lineage > r.epoch) return false;
+  if (!ComparesLogs(s) || s.set->volatile_data || lineage <= s.memory.held || lineage > r.epoch) return false;
   const auto next = std::find_if(r.history.begin(), r.history.end(),
                                  [&](const HistoryEntry& term) { return term.epoch > lineage; });
   if (next == r.history.begin() || lineage < r.site.since) return false;

@@ -200,8 +200,14 @@ bool LacksThisTerm(const Context& c) {
 void ActLacksThisTerm(Context& c) {
   State& s = c.s;
   s.reported.no_data = s.version;
-  c.facts = c.set().self.name + " has not streamed from " + s.view->holder_name + " since epoch " +
-            std::to_string(s.view->base) + " began, so it may lack acknowledged writes" + kWaitOrAcceptLoss;
+  const Name& self = c.set().self.name;
+  const std::string epoch = std::to_string(s.view->base);
+  c.facts = self == s.view->holder_name
+                ? self + " was the primary of epoch " + epoch +
+                      ", but its volume is from before that; give it its " +
+                      "latest volume back, or run `mainstay failover --accept-loss`"
+                : self + " has not streamed from " + s.view->holder_name + " since epoch " + epoch +
+                      " began, so it may lack acknowledged writes" + kWaitOrAcceptLoss;
   s.attempt.verdict = c.facts;
 }
 

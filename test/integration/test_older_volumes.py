@@ -56,7 +56,27 @@ class Case(ClusterCase):
         self.assertEqual([self.rows(m) for m in self.c.members], [rows] * 3)
 
 
-class Guarded(Case):
+class LateStandbys:
+    def test_standbys_that_return_too_late_keep_what_the_primary_has_lost(self):
+        self.snapshot([self.old])
+        self.write(2)
+        self.cut_power()
+        self.restore([self.old])
+        self.old.start()
+        self.c.wait_primary(BOUND)
+        self.assertEqual(self.rows(self.old), [1])
+        for m in self.standbys:
+            m.start()
+        for m in self.standbys:
+            self.wait_warning(m, f"has writes that the primary {self.old.name} has lost")
+            self.assertEqual(self.rows(m), [1, 2])
+        self.assertNotEqual(self.old.ctl("status", "--check=all", check=False).returncode, 0)
+        for m in self.standbys:
+            m.ctl("reinit", m.name)
+        self.assert_all_have([1])
+
+
+class Guarded(LateStandbys, Case):
     OPTIONS = {**Case.OPTIONS, "profile": "default"}  # a copy may take longer than the fast profile lets a server stand still
 
     def test_after_a_shutdown_nobody_opens_without_the_final_position(self):
@@ -90,23 +110,9 @@ class Guarded(Case):
             m.start()
         self.assert_all_have([1, 2])
 
-    def test_standbys_that_return_too_late_keep_what_the_primary_has_lost(self):
-        self.snapshot([self.old])
-        self.write(2)
-        self.cut_power()
-        self.restore([self.old])
-        self.old.start()
-        self.c.wait_primary(BOUND)
-        self.assertEqual(self.rows(self.old), [1])
-        for m in self.standbys:
-            m.start()
-        for m in self.standbys:
-            self.wait_warning(m, f"has writes that the primary {self.old.name} has lost")
-            self.assertEqual(self.rows(m), [1, 2])
-        self.assertNotEqual(self.old.ctl("status", "--check=all", check=False).returncode, 0)
-        for m in self.standbys:
-            m.ctl("reinit", m.name)
-        self.assert_all_have([1])
+
+class Async(LateStandbys, Case):
+    OPTIONS = {**Guarded.OPTIONS, "durability": "async"}
 
 
 if __name__ == "__main__":

@@ -95,7 +95,8 @@ void World::NoteRecordAfterSnapshot(int m, const Record* before, bool acquired) 
     if (logs_.Contains(n.db.log, head)) went_back_ &= ~(1U << n.index);
   if (went_back_ == 0 || logs_.Contains(nodes_[m].db.log, head)) return;
   Trace(m, "WORLD acknowledged writes are lost: no member that answered has them");
-  if (same_holder && forced_until_ < now_ && record_->durability != Durability::kAsync) orphaned_ = head;
+  if (same_holder && forced_until_ < now_ && record_->history.back().reason == election::kTakeRow)
+    orphaned_ = head;
   heads_.clear();
   floor_ = record_->epoch;
 }
