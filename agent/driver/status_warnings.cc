@@ -73,6 +73,11 @@ bool BootstrapperIsAway(const State& s, MonoTime now) {
 // Why there is no primary; "" until the lock was read.
 std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime now) {
   if (s.lock == election::LockView::kAbsent && s.db.empty && !s.set->expected.empty()) {
+    for (const election::Peer& p : s.peers) {
+      if (!p.report.empty && now - p.at < s.set->suspicion)
+        return "There is no cluster yet. None is created while " + p.report.name +
+               " may have data; see that member's warnings.";
+    }
     return "There is no cluster yet. It is created when more than half of the members are up and have no "
            "data: " +
            s.set->self.name + ", " + absl::StrJoin(s.set->expected, ", ") + ".";
