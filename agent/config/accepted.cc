@@ -11,6 +11,7 @@
 #include "agent/config/shared.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/base/write_if_changed.h"
 
 namespace mainstay::agent {
 namespace {
@@ -20,11 +21,6 @@ constexpr size_t kMaxAcceptedBytes = 1 << 20;
 // The shared settings that were in force are saved next to the copy of the member's own file.
 std::string SharedCopyPath(const std::string& path) {
   return absl::StrCat(absl::StripSuffix(path, ".yaml"), ".shared.yaml");
-}
-
-absl::Status Keep(const std::string& path, const std::string& text) {
-  if (ReadFile(path, kMaxAcceptedBytes).value_or("") == text) return absl::OkStatus();
-  return AtomicWriteFile(path, text, {.mode = 0600});
 }
 
 }  // namespace
@@ -43,11 +39,12 @@ absl::Status KeepAccepted(const ConfigSource& source, const Config& config, cons
   if (!shared.ok()) return absl::OkStatus();
   now.shared = *shared;
   if (source.file.empty())
-    return LoadConfig(now, environment).ok() ? Keep(SharedCopyPath(path), *shared) : absl::OkStatus();
+    return LoadConfig(now, environment).ok() ? WriteIfChanged(SharedCopyPath(path), *shared)
+                                             : absl::OkStatus();
   MAINSTAY_ASSIGN_OR_RETURN(const std::string text, schema::ReadConfigFile(source.file));
   if (!LoadConfigText(text, source.file, now, environment).ok()) return absl::OkStatus();
-  MAINSTAY_RETURN_IF_ERROR(Keep(SharedCopyPath(path), *shared));
-  MAINSTAY_RETURN_IF_ERROR(Keep(path, text));
+  MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(SharedCopyPath(path), *shared));
+  MAINSTAY_RETURN_IF_ERROR(WriteIfChanged(path, text));
   NoteAcceptedPath(source.file, path, environment);
   return absl::OkStatus();
 }

@@ -10,6 +10,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/base/write_if_changed.h"
 
 namespace mainstay::pool {
 namespace {

@@ -12,6 +12,7 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/base/write_if_changed.h"
 #include "lib/engine/common/key_pair.h"
 #include "lib/engine/postgres/accounts.h"
 #include "lib/net/chain.h"
@@ -30,11 +31,6 @@ absl::Status CopyCa(const agent::PoolSettings& s) {
 }
 
 }  // namespace
-
-absl::Status WriteIfChanged(const std::string& path, const std::string& text) {
-  const absl::StatusOr<std::string> present = ReadFile(path, kMaxFile);
-  return present.ok() && *present == text ? absl::OkStatus() : AtomicWriteFile(path, text);
-}
 
 absl::StatusOr<std::string> TakeLog(const std::string& run_dir) {
   const std::string path = run_dir + kLogFile;

@@ -22,7 +22,6 @@ struct RunFiles {
 
 // Leaves the server that PgBouncer uses, and its reloadable parameters, as they are.
 absl::StatusOr<RunFiles> WriteRunDir(agent::PoolSettings settings);
-absl::Status WriteIfChanged(const std::string& path, const std::string& text);
 // What PgBouncer has logged since the last call. It is a sample: lines may be missing.
 absl::StatusOr<std::string> TakeLog(const std::string& run_dir);
 

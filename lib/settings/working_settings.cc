@@ -4,6 +4,7 @@
 
 #include "lib/base/file.h"
 #include "lib/base/json.h"
+#include "lib/base/write_if_changed.h"
 
 namespace mainstay {
 namespace {
@@ -37,7 +38,7 @@ absl::Status SaveWorkingSettings(const std::string& path, absl::string_view list
   json["schema"] = 1;
   json["parameters"] = settings.parameters;
   if (!list_key.empty()) json[std::string(list_key)] = settings.list;
-  return AtomicWriteFile(path, DumpJson(json) + "\n", {.mode = 0600});
+  return WriteIfChanged(path, DumpJson(json) + "\n");
 }
 
 }  // namespace mainstay

@@ -80,13 +80,14 @@ class Faults(ClusterCase):
         """Of a standby as well: same postmaster, and it streams on."""
         load, primary = self.start_load(), self.c.primary()
         standby = next(m for m in self.c.members if m is not primary)
-        pid = standby.postmaster_pid()
+        pid, files = standby.postmaster_pid(), standby.settings_files()
         standby.agent.kill()
         time.sleep(1)
         standby.start_agent()
         self.c.wait("its agent answers", lambda: (standby.status() or {}).get("role") == "replica", BOUND)
         self.c.wait_probes([standby], 8)
         self.assertEqual(standby.postmaster_pid(), pid)
+        self.assertEqual(standby.settings_files(), files, "on a slow volume, rewriting them takes longer than the lease")
         self.assertIs(self.c.primary(), primary)
         self.finish(load)
 

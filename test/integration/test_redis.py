@@ -149,12 +149,13 @@ class Redis(RedisCase):
     def test_restart_agent(self):
         """A new agent takes the running server up again: no failover, no restart."""
         load, old = self.start_load(), self.c.primary()
-        pid = old.server_pid()
+        pid, files = old.server_pid(), old.settings_files()
         old.agent.kill()
         old.start_agent()
         self.c.wait("the agent leads again", lambda: (old.status() or {}).get("role") == "primary", BOUND)
         self.finish(load)
         self.assertEqual(old.server_pid(), pid)
+        self.assertEqual(old.settings_files(), files, "on a slow volume, rewriting them takes longer than the lease")
         self.assertEqual(load.writers_in_turn(), [old.name])
 
     def test_shutdown_hands_over(self):

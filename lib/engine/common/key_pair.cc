@@ -13,6 +13,7 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/base/write_if_changed.h"
 #include "lib/net/chain.h"
 
 namespace mainstay::engine {
@@ -96,7 +97,7 @@ absl::Status CopyKeyPair(const MemberTls& tls, const std::string& copy, const Ce
   if (!worse.empty())
     return absl::FailedPreconditionError(
         absl::StrCat("the chain in ", tls.cert, " is not valid under a root in ", tls.ca, ": ", worse));
-  return AtomicWriteFile(copy, pair, {.mode = 0600});
+  return WriteIfChanged(copy, pair);
 }
 
 }  // namespace mainstay::engine

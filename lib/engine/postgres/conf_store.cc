@@ -14,6 +14,7 @@
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
 #include "lib/base/strings.h"
+#include "lib/base/write_if_changed.h"
 #include "lib/engine/postgres/conf/standby_minimums.h"
 #include "lib/engine/postgres/datadir/own_conf.h"
 #include "lib/engine/postgres/datadir/slot_plan.h"
@@ -38,13 +39,6 @@ constexpr char kSummaryFacts[] =
     " pg_wal_lsn_diff(COALESCE(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_receive_lsn()"
     " ELSE pg_current_wal_flush_lsn() END, '0/0'), '0/0')::int8"
     " FROM pg_get_wal_summarizer_state(), pg_control_checkpoint()";
-
-// Writes only what differs: a file system without changes needs no fsync.
-absl::Status WriteIfChanged(const std::string& path, const std::string& text) {
-  const auto have = ReadFile(path, kMaxConfBytes);
-  if (have.ok() && *have == text) return absl::OkStatus();
-  return AtomicWriteFile(path, text, {.mode = 0600});
-}
 
 absl::StatusOr<std::string> ReadOrEmpty(const std::string& path) {
   auto text = ReadMountedFile(path, kMaxConfBytes);

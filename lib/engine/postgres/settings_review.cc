@@ -299,6 +299,8 @@ absl::Status SettingsReview::Apply(MonoTime deadline) {
 // Reviews the settings after the agent adopted a running database, or after a start that omitted some of
 // them.
 void SettingsReview::ReviewIfDue(const election::DbReport& report, MonoTime deadline) {
+  // The review may write files, and a restarted agent renews the lock only after its first probe.
+  if (next_review_.is_past()) next_review_ = BootClock().Now() + milliseconds(500);
   if (!guard_.ran() && report.state == election::DbState::kRunning &&
       report.verdict == election::Verdict::kOk && BootClock().Now() >= next_review_) {
     next_review_ = BootClock().Now() + std::chrono::seconds(10);

@@ -8,6 +8,7 @@
 #include "lib/base/log.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/base/write_if_changed.h"
 #include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/conf/site_users.h"
 #include "lib/engine/redis/info/names.h"
@@ -97,7 +98,7 @@ absl::Status ServerUsers::WriteUsers(AclUsers users) {
   users.emplace_back(kAgentUser, AgentRules(agent));
   users.emplace_back(kSpareUser, SpareRules(agent));
   users.emplace_back(kPeerUser, PeerRules(replication));
-  return AtomicWriteFile(AclPath(options_), FormatAcl(users), {.mode = 0600});
+  return WriteIfChanged(AclPath(options_), FormatAcl(users));
 }
 
 absl::Status ServerUsers::PrepareFile(bool with_users, bool aof, const ServerVersion& program) {

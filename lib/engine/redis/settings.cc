@@ -13,6 +13,7 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
+#include "lib/base/write_if_changed.h"
 #include "lib/engine/redis/conf/conf.h"
 
 namespace mainstay::engine::redis {
@@ -144,7 +145,7 @@ absl::Status ServerSettings::EndReplay(MonoTime deadline) {
   MAINSTAY_RETURN_IF_ERROR(
       SetParameter(kNoVectorThreads, wanted == configured.end() ? "no" : wanted->second, deadline));
   // The next review tries again, so a full volume need not keep the server closed.
-  if (const absl::Status written = AtomicWriteFile(ConfPath(options_), *conf, {.mode = 0600}); !written.ok())
+  if (const absl::Status written = WriteIfChanged(ConfPath(options_), *conf); !written.ok())
     Log(LogLevel::kWarn, "redis", "redis.conf could not be written: check the data volume",
         {{"error", written}});
   return absl::OkStatus();

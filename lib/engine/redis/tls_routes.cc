@@ -9,6 +9,7 @@
 #include "lib/base/json.h"
 #include "lib/base/mounted_file.h"
 #include "lib/base/result.h"
+#include "lib/base/write_if_changed.h"
 
 namespace mainstay::engine::redis {
 namespace {
@@ -81,7 +82,7 @@ absl::Status SaveTlsRoutes(const std::string& data_dir, const TlsRoutes& routes)
   for (const auto& [name, route] : routes.members)
     json["members"].push_back(
         {{"name", name}, {"address", route.address}, {"port", route.port}, {"pinned", route.pinned}});
-  return AtomicWriteFile(RoutesPath(data_dir), DumpJson(json) + "\n", {.mode = 0600});
+  return WriteIfChanged(RoutesPath(data_dir), DumpJson(json) + "\n");
 }
 
 }  // namespace mainstay::engine::redis

@@ -1,4 +1,5 @@
 """One member of a cluster: its folders and ports, its shim and agent, the faults that it can suffer and the questions that it answers."""
+import glob
 import json
 import os
 import pwd
@@ -225,6 +226,10 @@ class Member:
         for p in (self.agent, self.shim):
             if p and p.running():
                 p.terminate(timeout)
+
+    def settings_files(self):
+        """The inodes of the files beside the data directory that are derived from the configuration."""
+        return {path: os.stat(path).st_ino for path in glob.glob(self.data_dir + ".*") if ".mainstay." not in os.path.basename(path)}
 
     def wipe(self):
         """As a new disk: nothing of the data is left. Only when stopped."""

@@ -11,6 +11,7 @@
 #include "lib/base/json.h"
 #include "lib/base/secrets.h"
 #include "lib/base/strings.h"
+#include "lib/base/write_if_changed.h"
 #include "lib/engine/redis/info/names.h"
 
 namespace mainstay::engine::redis {
@@ -109,7 +110,7 @@ absl::Status ConfigDrift::Observe(const std::string& run_id, NamedValues values)
   OrderedJson json;
   json["run_id"] = run_id_;
   json["parameters"] = expected_;
-  const absl::Status written = AtomicWriteFile(path_, DumpJson(json) + "\n", {.mode = 0600});
+  const absl::Status written = WriteIfChanged(path_, DumpJson(json) + "\n");
   saved_ = written.ok();
   return written;
 }
