@@ -11,14 +11,17 @@ bool Dead(const State& s) { return s.db.state == DbState::kDead || s.db.state ==
 // A database that fails moments after it was opened counts as a failed opening.
 static bool JustOpened(const Context& c) { return c.now - c.s.opened_at < c.set().suspicion; }
 
-// Enough voters are alive to take over at once.
+// Enough voters are alive to take over at once. They need not stream: the exit of a server with many backends is
+// reported only after its standbys have lost their streams.
 static bool SuccessorReady(const Context& c) {
   const State& s = c.s;
   if (s.view->voters.empty() || s.view->paused || !c.set().database) return false;
   int32_t ready = 0;
   for (const Name& v : s.view->voters) {
     const Peer* p = FindPeer(s, v);
-    if (p != nullptr && PeerFresh(s, *p, c.now) && p->report.can_vote) ready++;
+    if (p == nullptr || !PeerFresh(s, *p, c.now)) continue;
+    const PeerReport& r = p->report;
+    if (r.can_vote || (r.db_running && !r.fenced && !r.self.no_failover && OnLineage(s, r.position))) ready++;
   }
   return ready >= s.view->freeze;
 }

@@ -173,10 +173,11 @@ TEST(Record, ARenewalIsEncodedLikeAnyOtherWrite) {
 TEST(Record, LongHistoryLosesItsOldest) {
   Record r = Small();
   r.history.clear();
-  for (int i = 0; i < 40; ++i) r.history.push_back({i, "a", "x", 0});
+  for (int i = 0; i < 40; ++i) r.history.push_back({i, "a", "x", 0, UINT64_MAX});
   const DecodeResult back = Decode(Encode(r, 0, 0));
   ASSERT_TRUE(back.record) << back.problem;
   ASSERT_EQ(back.record->history.size(), kMaxHistory);
+  EXPECT_EQ(back.record->history.back().offset, UINT64_MAX);
   EXPECT_EQ(back.record->history.front().epoch, 8);
   EXPECT_EQ(back.record->history.back().epoch, 39);
 }

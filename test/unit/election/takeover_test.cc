@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/election/rows_internal.h"
 #include "test/unit/election/takeover_testing.h"
 
 namespace mainstay::election {
@@ -140,6 +141,26 @@ TEST(Takeover, AMemberAsksAHolderThatReusesAnEpochToRaiseIt) {
   EXPECT_EQ(promised_after("8"), 4) << "nobody writes it";
   EXPECT_EQ(promised_after("9"), 5);
   EXPECT_EQ(promised_after("10"), 5);
+}
+
+TEST(Takeover, ACrashedPrimaryHandsOverToVotersThatHaveLostTheirStreamsAlready) {
+  State s = Candidate(Durability::kGuarded);
+  Record r = *s.view;
+  r.holder_name = "b";
+  r.voters = {"c"};
+  r.freeze = 1;
+  s.view = std::make_shared<const Record>(r);
+  s.open_epoch = r.epoch;
+  s.db.state = DbState::kDead;
+  PeerReport& voter = s.peers[0].report;
+  voter.position.lineage = r.epoch;
+  std::vector<Action> out;
+  const Context c{s, kNow, out};
+  EXPECT_FALSE(CrashFailover(c)) << "its server does not run";
+  voter.db_running = true;
+  EXPECT_TRUE(CrashFailover(c));
+  voter.fenced = true;
+  EXPECT_FALSE(CrashFailover(c));
 }
 
 TEST(Takeover, AFencedMemberRefusesAFailoverAtOnce) {
