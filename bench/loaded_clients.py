@@ -2,7 +2,8 @@
 """loaded_clients.py CONNECTIONS BRANCHES ANYWHERE MEMBER...: the clients of peers_loaded.py, until standard input ends. The last ones are DSNs.
 
 Each connection sends an order a second. Reports run on whichever members are standbys, hold up their replay, and are retried. This is a process of
-its own, because a login holds Python's global lock, and hundreds of them would stall the writers that time the outage.
+its own, because a login holds Python's global lock, and hundreds of them would stall the writers that time the outage. It has the lowest
+priority, because real clients compute their logins on other machines than the servers'.
 """
 import os
 import random
@@ -48,6 +49,7 @@ def main(connections: int, branches: int, anywhere: str, members: "list[str]") -
         """Removes rows that the reports need, without waiting for autovacuum's turn."""
         session.run("VACUUM pgbench_tellers", timeout=60)
 
+    os.nice(19)
     jobs = [(f"{anywhere} application_name=orders", order, 1.0)] * connections + [(f"{anywhere} application_name=vacuum", vacuum, 1.0)]
     for job in jobs + [(f"{dsn} application_name=report", report, 0.1) for dsn in members] * REPORTS:
         threading.Thread(target=repeat, args=job, daemon=True).start()

@@ -19,6 +19,7 @@ LOADED_FAULTS = ("switchover", "kill", "node_death")
 DISKS = ("fast", "throttled")
 GOAL_SECONDS, GOAL_SHARE = 3, 5  # on the fast disk: at most that long, and at most a fifth of Patroni's time
 SETUP_BOUND = 1800
+CONNECTED = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'orders'"
 MB_PER_BRANCH, ROWS_PER_PAGE = 15, 61  # of pgbench's tables
 FIRST_ROWS = itertools.cycle(range(1, ROWS_PER_PAGE + 1))  # rows that were changed before have left their pages
 
@@ -68,7 +69,7 @@ def dirty_buffers(c: AnyCluster, size: Size) -> None:
 def conditions(primary: AnyMember) -> "dict[str, int]":
     """What the fault meets, as the primary tells it."""
     values = primary.superuser(
-        "SELECT (SELECT count(*) / 128 FROM pg_buffercache WHERE isdirty), (SELECT count(*) FROM pg_stat_activity WHERE application_name = 'orders'),"
+        f"SELECT (SELECT count(*) / 128 FROM pg_buffercache WHERE isdirty), ({CONNECTED}),"
         " (SELECT COALESCE(min(flush_lsn - replay_lsn), 0)::int8 / 1024 FROM pg_stat_replication)")
     return dict(zip(("dirty_mb", "connections", "backlog_kb"), map(int, values.split("|"))))
 
@@ -81,6 +82,8 @@ def clients(c: AnyCluster, size: Size) -> Iterator[None]:
     argv = [sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), "loaded_clients.py"), str(size.connections), str(size.branches)]
     with subprocess.Popen([*argv, anywhere, *members], stdin=subprocess.PIPE, env={**os.environ, "PGPASSWORD": APP}) as process:
         try:
+            primary = c.wait_ready(SETUP_BOUND, c.members)
+            c.wait("all clients are connected", lambda: int(primary.superuser(CONNECTED)) >= size.connections, SETUP_BOUND, 1)
             yield
             if process.poll() is not None:
                 raise Failure(f"the clients ended early, with status {process.returncode}")
