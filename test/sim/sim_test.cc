@@ -195,6 +195,8 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"snapshots", 53000160},   // it won with an older volume, restarted, and ignored those that had returned
     {"snapshots", 55000028},   // only a new clone, which had not noted its term yet, had the last writes
     {"snapshots", 57002344},   // the same, and the restored primary took the lock itself
+    {"second", 61100725},      // a restarted voter waits for a person beside a longer new clone
+    {"restore", 61090704},     // in async, a standby keeps the writes of a term that an old lock has hidden
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same

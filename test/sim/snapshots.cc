@@ -111,25 +111,34 @@ void World::CheckOverwrite(int m, int leader) {
          nodes_[m].name + " discards acknowledged writes that " + nodes_[leader].name + " has lost");
 }
 
-// People do what `status` says, but only where a volume came back older, or the last primary's log is gone.
+// People do what `status` says, but only where the rules S9 and S10 leave the choice to them: a volume came back
+// older, an old lock has hidden a term of `async`, the last primary's log is gone, or only a new clone has its end.
 void World::PutSnapshotsRight() {
   const int64_t waited = (now_ - live_since_) / kSec;
   if (waited == 0 || waited % 15 != 0 || record_ == nullptr) return;
+  const bool term_hidden = restored_ > 0 && record_->durability == Durability::kAsync;
   for (Node& n : nodes_) {
-    if (!n.keeps || !restored_volumes_) continue;
+    if (!n.keeps || !(restored_volumes_ || term_hidden)) continue;
     Trace(n.index, "PEOPLE re-initialise a member that has kept lost writes");
     LoseDisk(n.index);
     ReviveNode(n.index);
   }
   const auto has_end = [&](const Node& n) { return !n.db.broken && logs_.Contains(n.db.log, final_); };
   const bool end_is_gone = record_->release.complete && std::none_of(nodes_.begin(), nodes_.end(), has_end);
-  const bool led = std::any_of(nodes_.begin(), nodes_.end(), [](const Node& n) { return n.state.lead; });
-  if (led || waited < 30 || !(end_is_gone || restored_volumes_)) return;
+  const bool led =
+      std::any_of(nodes_.begin(), nodes_.end(), [](const Node& n) { return n.agent_up && n.state.lead; });
+  if (led || waited < 30) return;
   const auto log = [](const Node& n) {
-    return std::tuple(!n.db.broken, std::max(n.state.memory.lineage, n.state.memory.held), n.db.log.end);
+    return std::tuple(n.node_up && !n.db.broken, std::max(n.state.memory.lineage, n.state.memory.held),
+                      n.db.log.end);
   };
   const auto best = std::max_element(nodes_.begin(), nodes_.end(),
                                      [&](const Node& a, const Node& b) { return log(a) < log(b); });
+  const bool clone_is_ahead = std::any_of(nodes_.begin(), nodes_.end(), [&](const Node& n) {
+    return n.node_up && n.state.memory.lineage == 0 && n.db.system == best->db.system &&
+           n.db.log.end > best->db.log.end;
+  });
+  if (!end_is_gone && !restored_volumes_ && !clone_is_ahead) return;
   Trace(best->index, "PEOPLE accept the loss");
   BeginAdmin({.kind = FaultKind::failover_force}, best->index);
 }

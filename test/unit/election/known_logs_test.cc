@@ -165,7 +165,8 @@ TEST(KnownLogs, AReplicaKeepsWhatItsOwnPrimaryHasLost) {
   EXPECT_FALSE(Keeps(kGuarded, {streamed, {5, "c", kTakeRow, 0}})) << "a failover";
   EXPECT_FALSE(Keeps(kGuarded, {streamed, {5, "a", "restore.term", 0}}));
   EXPECT_FALSE(Keeps(kGuarded, {{5, "a", kTakeRow, 0}})) << "whom it streamed from is not known";
-  EXPECT_FALSE(Keeps(kAsync, {streamed, {5, "a", kTakeRow, 0}}));
+  EXPECT_TRUE(Keeps(kAsync, {streamed, {5, "a", kTakeRow, 0}}));
+  EXPECT_FALSE(Keeps(kAsync, {streamed, {5, "a", kTakeBehindRow, 0}})) << "that row gave them up";
 }
 
 }  // namespace
