@@ -196,10 +196,8 @@ void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
     return;
   rpc::Warn(v, problem::kTookOverBehind,
             "it took over without the end of the former primary's log, which may hold acknowledged writes, "
-            "and nobody "
-            "has accepted that loss. Run `mainstay why` for the positions. This is reported for an hour, or "
-            "until the "
-            "next switchover or restart of this agent");
+            "and nobody has accepted that loss. Run `mainstay why` for the positions. This is reported for "
+            "an hour, or until the next switchover or restart of this agent");
 }
 
 }  // namespace

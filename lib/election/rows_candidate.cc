@@ -204,8 +204,8 @@ void ActLacksThisTerm(Context& c) {
   const std::string epoch = std::to_string(s.view->base);
   c.facts = self == s.view->holder_name
                 ? self + " was the primary of epoch " + epoch +
-                      ", but its volume is from before that; give it its " +
-                      "latest volume back, or run `mainstay failover --accept-loss`"
+                      ", but its volume is from before that; give it its latest volume back, or run "
+                      "`mainstay failover --accept-loss`"
                 : self + " has not streamed from " + s.view->holder_name + " since epoch " + epoch +
                       " began, so it may lack acknowledged writes" + kWaitOrAcceptLoss;
   s.attempt.verdict = c.facts;

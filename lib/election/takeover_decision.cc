@@ -79,7 +79,15 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   const auto unusable = [](const FreezeAnswered* a) { return a->position.offset == 0; };
   if (s.memory.site.following && std::all_of(counted.begin(), counted.end(), unusable))
     return {TakeoverDecision::kTake, s.set->self.name, "no member has usable data; " + DescribeAnswers(all)};
-  return DecidePrior(s, all, counted, forced);
+  TakeoverDecision decision = DecidePrior(s, all, counted, forced);
+  // S9: `async` goes on beside a longer log if its member may not be the primary.
+  const auto ahead = [&](const FreezeAnswered* a) {
+    return std::pair(a->position.lineage, a->position.offset) >
+           std::pair(s.frozen_at.lineage, s.frozen_at.offset);
+  };
+  decision.behind = !forced && !s.memory.site.following && s.frozen_at.lineage != 0 &&
+                    std::any_of(counted.begin(), counted.end(), ahead);
+  return decision;
 }
 
 // Without voters only the recorded holder may take over. Other candidates yield to it explicitly: each of

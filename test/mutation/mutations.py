@@ -59,8 +59,8 @@ MUTATIONS = [
     # ---- candidates ----
     _m("one-fewer", "takeover_decision.cc", "const bool enough = static_cast<int32_t>(counted.size()) >= need && need > 0;",
        "const bool enough = static_cast<int32_t>(counted.size()) + 1 >= need && need > 0;", "q voters are frozen (Q2)"),
-    _m("unfrozen-counts", "takeover_decision.cc", "if (a.frozen && (OnLineage(s, a.position) || VoterCounts(",
-       "if ((OnLineage(s, a.position) || VoterCounts(", "only frozen voters count"),
+    _m("unfrozen-counts", "takeover_decision.cc", "if (a.frozen && OnRecordedLog(s, a.from, a.position))",
+       "if (OnRecordedLog(s, a.from, a.position))", "only frozen voters count"),
     _m("shortest-leads", "takeover_ranking.cc",
        "if (Log(a, by_lineage) != Log(b, by_lineage)) return Log(a, by_lineage) > Log(b, by_lineage);",
        "if (Log(a, by_lineage) != Log(b, by_lineage)) return Log(a, by_lineage) < Log(b, by_lineage);",

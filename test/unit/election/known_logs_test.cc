@@ -138,6 +138,14 @@ TEST(KnownLogs, AsyncWaitsForTheStoppedPrimaryAndThenSaysWhatItGivesUp) {
   EXPECT_THAT(DecidedAfter(s, Refusal("a"), From("c", 900)), Not(HasSubstr("behind")));
 }
 
+TEST(KnownLogs, AsyncSaysWhatItGivesUpAlsoIfTheRecordIsLost) {
+  State s = Candidate(kAsync);
+  s.attempt.cause = Cause::kLost;
+  s.peers[0].report.self.no_failover = true;
+  EXPECT_THAT(DecidedAfter(s, From("a", 900), From("c", 1100)), HasSubstr("candidate.take-behind"));
+  EXPECT_THAT(DecidedAfter(s, From("a", 900), From("c", 1000)), HasSubstr("candidate.take: "));
+}
+
 // Whether b, which streamed in the term of epoch 4, is told to keep its data when it follows the last of `terms`.
 bool Keeps(Durability durability, const std::vector<HistoryEntry>& terms) {
   State s = Candidate(durability);
