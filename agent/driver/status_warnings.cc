@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "agent/runtime/base/setting_origin.h"
 #include "lib/election/core.h"
@@ -200,6 +201,13 @@ void AddLossRisk(const State& s, MonoTime now, rpc::StatusView* v) {
             "an hour, or until the next switchover or restart of this agent");
 }
 
+// A problem of the engine can also be why an operation failed, and that why there is no primary. It is told once.
+std::string WithoutRepetition(std::string text, const engine::Details& details, const rpc::StatusView& v) {
+  for (const std::string& shown : problem::Warnings(details.problems, v.silence))
+    absl::StrReplaceAll({{shown, "see the warning below"}}, &text);
+  return text;
+}
+
 }  // namespace
 
 void FillWarnings(const State& s, const engine::Details& details, const ViewExtras& extras, MonoTime now,
@@ -230,7 +238,7 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   }
   if (v->leader.empty()) {
     if (std::string why = NoPrimaryWarning(s, extras, now); !why.empty())
-      warn(problem::kNoPrimary, std::move(why));
+      warn(problem::kNoPrimary, WithoutRepetition(std::move(why), details, *v));
   }
   for (const std::string& peer : extras.peer_warnings) warn(problem::kPeerLink, peer);
   // One failed attempt to follow is part of every failover. One to open may be the reason why nobody leads.
@@ -238,7 +246,8 @@ void FillWarnings(const State& s, const engine::Details& details, const ViewExtr
   const bool explains = (v->leader.empty() || bootstraps) && !follows;
   if (extras.failure.times > (explains ? 0 : 1) && !(follows && bootstraps) &&
       extras.failure.operation != "follow_source")
-    warn(problem::kOperationFails, "On this member, " + Sentence(extras.failure) + ".");
+    warn(problem::kOperationFails,
+         WithoutRepetition("On this member, " + Sentence(extras.failure) + ".", details, *v));
   if (!extras.refused.empty()) warn(problem::kConfigRefused, extras.refused);
   for (const std::string& doubt : extras.doubts)
     warn(problem::kConfigSuspect, WithSettingOrigin(doubt, extras.origins));

@@ -81,6 +81,23 @@ TEST(Status, WithoutAPrimaryTheFirstFailureToOpenIsToldWhole) {
   EXPECT_THAT(warnings("promote", "b"), Not(Contains(HasSubstr("give a time"))));
 }
 
+TEST(Status, ACauseThatHasItsOwnWarningIsToldOnce) {
+  SimCluster c({});
+  c.StartAgent("a");
+  c.loop().RunFor(seconds(1));
+  const std::string cause = "the volume has the data of another server";
+  election::State state = c.driver("a").state();
+  state.attempt.verdict = "local freeze failed: " + cause;
+  engine::Details details;
+  problem::Add(&details.problems, problem::kConfigRefused, cause);
+  ViewExtras extras;
+  extras.failure = {"freeze", cause, 28};
+  rpc::StatusView view;
+  FillWarnings(state, details, extras, c.loop().Now(), &view);
+  EXPECT_THAT(rpc::Warnings(view), Contains(HasSubstr(cause)).Times(1));
+  EXPECT_THAT(rpc::Warnings(view), Contains(HasSubstr("see the warning below")).Times(2));
+}
+
 TEST(Status, ASilentDatabaseThatSurvivesKillsIsHung) {
   SimCluster c({});
   c.StartAgent("a");
