@@ -137,8 +137,11 @@ bool World::MayGoOnWithout(uint32_t gone) const {
     // acknowledged. (Another disk than the record's does not vote.)
     int32_t have = 0;
     bool begun = !r.start;  // in a young term, one of them must have caught up with its start
+    // A holder that was promoted under a lock that it took again has recorded no start, so a voter must have streamed.
+    const bool retaken = !r.start && !r.history.empty() && r.base > r.history.back().epoch;
     for (const auto& v : r.voters) {
       const Node* n = left(v);
+      if (n != nullptr && retaken && (n->agent_up ? n->state.memory : n->durable).lineage < r.base) continue;
       have += n != nullptr && r.FindMember(v)->data_nonce == "d" + std::to_string(n->db.nonce) ? 1 : 0;
       begun = begun || (n != nullptr && n->db.log.end >= r.start->offset);
     }
