@@ -87,6 +87,7 @@ TEST(Status, ACauseThatHasItsOwnWarningIsToldOnce) {
   c.loop().RunFor(seconds(1));
   const std::string cause = "the volume has the data of another server";
   election::State state = c.driver("a").state();
+  state.db.empty = false;
   state.attempt.verdict = "local freeze failed: " + cause;
   engine::Details details;
   problem::Add(&details.problems, problem::kConfigRefused, cause);
