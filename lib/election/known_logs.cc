@@ -220,6 +220,8 @@ bool PrimaryMustHaveLocalLog(const State& s) {
   const auto next = std::find_if(r.history.begin(), r.history.end(),
                                  [&](const HistoryEntry& term) { return term.epoch > lineage; });
   if (next == r.history.begin() || lineage < r.site.since) return false;
+  // In `async`, a record that was created again skips a block of epochs, and may lack the terms of other members.
+  if (!SyncMode(s) && std::prev(next)->epoch / kEpochBlock != r.epoch / kEpochBlock) return false;
   // A standby may stream in a term before it notes that, so each later term must be this primary's too.
   return std::prev(next)->holder == r.holder_name &&
          std::all_of(next, r.history.end(), [&](const HistoryEntry& term) {

@@ -175,6 +175,8 @@ TEST(KnownLogs, AReplicaKeepsWhatItsOwnPrimaryHasLost) {
   EXPECT_FALSE(Keeps(kGuarded, {{5, "a", kTakeRow, 0}})) << "whom it streamed from is not known";
   EXPECT_TRUE(Keeps(kAsync, {streamed, {5, "a", kTakeRow, 0}}));
   EXPECT_FALSE(Keeps(kAsync, {streamed, {5, "a", kTakeBehindRow, 0}})) << "that row gave them up";
+  EXPECT_FALSE(Keeps(kAsync, {{3, "a", kTakeRow, 0}, {300, "a", kTakeRow, 0}}))
+      << "the record was lost, and term 4 may have been another member's";
 }
 
 }  // namespace
