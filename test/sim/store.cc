@@ -96,8 +96,10 @@ election::StoreDone World::Serve(const StoreCall& call) {
         (nodes_[call.m].store_id != call.id || nodes_[call.m].agent_gen != call.gen)) {
       late_at_ = now_;
       late_by_ = call.m;
-      // After two upgrades nobody knows its data any more, so it is another cluster's record to all.
-      if (record_ != nullptr && !record_->upgrade.former_id.empty() && !call.record->cluster_id.empty() &&
+      // After two upgrades nobody knows its data any more, so it is another cluster's record to all. So it is if
+      // its bootstrap never opened, and another one has replaced it.
+      if (record_ != nullptr && (!record_->upgrade.former_id.empty() || call.record->base == 0) &&
+          !record_->cluster_id.empty() && !call.record->cluster_id.empty() &&
           !election::OfCluster(*record_, call.record->cluster_id))
         upgrades_.forked = true;
     } else if (call.op == StoreOp::kCreate) {
