@@ -83,6 +83,10 @@ std::string NoPrimaryWarning(const State& s, const ViewExtras& extras, MonoTime 
            "data: " +
            s.set->self.name + ", " + absl::StrJoin(s.set->expected, ", ") + ".";
   }
+  if (s.lock == election::LockView::kAbsent && s.foreign) {
+    return "There is no primary. The lock had another cluster's record, so this member does not create it "
+           "again. If that cluster is gone, restart this agent.";
+  }
   if (BootstrapperIsAway(s, now)) {
     return "There is no cluster yet: " + s.view->holder_name +
            " had begun to create it, and does not answer. Start it again, with an empty volume if its own is "
@@ -169,8 +173,10 @@ void AddLockWarnings(const State& s, const ViewExtras& extras, rpc::StatusView* 
   if (s.lock == election::LockView::kDamaged) {
     rpc::Warn(v, problem::kLockUnreadable,
               "The lock is unreadable: " + s.lock_problem +
-                  ". The members rewrite it after one lease if all of them answer. If this lasts, "
-                  "run `mainstay why`.");
+                  (s.foreign ? ". This member never replaces another cluster's record. If every member says "
+                               "this, delete the lock and restart the agents."
+                             : ". The members rewrite it after one lease if all of them answer. If this "
+                               "lasts, run `mainstay why`."));
   }
 }
 

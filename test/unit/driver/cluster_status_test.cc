@@ -99,6 +99,22 @@ TEST(Status, ACauseThatHasItsOwnWarningIsToldOnce) {
   EXPECT_THAT(rpc::Warnings(view), Contains(HasSubstr("see the warning below")).Times(2));
 }
 
+TEST(Status, AMemberThatHasSeenAnotherClustersRecordSaysWhatItWaitsFor) {
+  SimCluster c({});
+  c.StartAgent("a");
+  const auto warnings = [&](election::LockView lock) {
+    election::State state = c.driver("a").state();
+    state.db.empty = false;
+    state.foreign = true;
+    state.lock = lock;
+    rpc::StatusView view;
+    FillWarnings(state, {}, {}, c.loop().Now(), &view);
+    return rpc::Warnings(view);
+  };
+  EXPECT_THAT(warnings(election::LockView::kDamaged), Contains(HasSubstr("delete the lock and restart")));
+  EXPECT_THAT(warnings(election::LockView::kAbsent), Contains(HasSubstr("restart this agent")));
+}
+
 TEST(Status, ASilentDatabaseThatSurvivesKillsIsHung) {
   SimCluster c({});
   c.StartAgent("a");
