@@ -38,7 +38,7 @@ void World::PutRestoredData(int m) {
   NewData(m, system, {logs_.New(at, number), at.end + 2});
   heads_.clear();
   floor_ = nodes_[m].engine.op.epoch;
-  if (plan_.volatile_data != 0) nodes_[m].db.term = floor_;
+  if (plan_.volatile_data != 0) nodes_[m].db.term = restored_term_ = floor_;
   stats_.restored++;
   GiveUpWrites();
 }

@@ -150,6 +150,8 @@ void World::CheckPassedOver(int m, Epoch epoch) {
   };
   Epoch last = Term(m);
   others([&](int k) { last = std::max(last, Term(k)); });
+  // Its files do not tell their term, but are of a restore that gave up the rest of that log.
+  if (last < restored_term_ && n.db.term >= restored_term_) return;
   const Log term{Info(last).branch, INT64_MAX};
   if (term.branch == 0) return;
   const Log mine = logs_.Common(n.db.log, term);

@@ -200,7 +200,8 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"sync", 70060834},        // a holder took its lock again, and died before its voter had attached
     {"release2", 70191574},    // in async, a recreated record lacked the term in which a standby had streamed
     {"late2", 70210477},       // the same
-    {"late2", 70211862},  // the create of a replaced bootstrap landed a minute late: people must delete it
+    {"late2", 70211862},    // the create of a replaced bootstrap landed a minute late: people must delete it
+    {"flushed", 71380898},  // the checker protected writes that a restore in place had given up
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same

@@ -387,7 +387,8 @@ class World {
   Log final_;           // the log of the member that last released the lock with its end
   uint32_t went_back_ = 0;  // members whose volumes came back older and still lack an acknowledged write
   bool restored_volumes_ = false;
-  Log orphaned_;  // acknowledged, and lost by the holder itself while those who have it were away
+  Epoch restored_term_ = 0;  // of the last restore in place of in-memory data
+  Log orphaned_;             // acknowledged, and lost by the holder itself while those who have it were away
   Violation violation_;
   Stats stats_;
   int64_t heartbeat_ = 0, probe_ = 0, store_timeout_ = 0, rpc_timeout_ = 0;
