@@ -104,10 +104,16 @@ std::vector<const FreezeAnswered*> AheadOfUnopenedHolder(const State& s,
   const Epoch term = r.history.back().epoch;
   const auto opened = [&](const FreezeAnswered& a) { return a.position.lineage >= term; };
   if (r.base >= term || r.base == r.upgrade.since || std::any_of(all.begin(), all.end(), opened)) return {};
+  // An earlier term without voters may have opened and acknowledged writes before it could raise the record's base.
+  // A longer log from before that term lacks them.
+  Epoch latest = 0;
+  for (const FreezeAnswered& a : all)
+    if (OnLineage(s, a.position)) latest = std::max(latest, a.position.lineage);
   std::vector<const FreezeAnswered*> ahead;
   for (const FreezeAnswered& a : all) {
     const uint64_t end = a.position.offset;
-    if (a.frozen && OnLineage(s, a.position) && end > holder->position.offset && end >= TakenAt(r))
+    if (a.frozen && a.position.lineage == latest && OnLineage(s, a.position) &&
+        end > holder->position.offset && end >= TakenAt(r))
       ahead.push_back(&a);
   }
   return ahead;

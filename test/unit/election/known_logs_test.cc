@@ -90,6 +90,27 @@ TEST(KnownLogs, AHolderWithDataFromBeforeItsTermDoesNotTakeOver) {
   EXPECT_THAT(DecidedAfter(s, Refusal("a"), Refusal("c")), HasSubstr("candidate.take: ")) << "such a winner";
 }
 
+// a opened a term without voters, lost the lock before the record's base showed that, and took it again in epoch 6.
+TEST(KnownLogs, ALongerLogFromBeforeAnUnrecordedOpeningDoesNotTakeOver) {
+  State s = Candidate(kGuarded);
+  s.attempt.cause = Cause::kExpired;
+  s.attempt.epoch = s.memory.promised = s.memory.max_epoch = 7;
+  s.saved = s.memory;
+  s.seen_at = kNow - s.set->lease * 6;
+  AlterRecord(&s, [](Record& r) {
+    r.epoch = 6;
+    r.release = {};
+    r.voters.clear();
+    r.freeze = 0;
+    r.history = {{4, "b", kTakeRow, 0}, {5, "a", kTakeRow, 0, 800}, {6, "a", kTakeRow, 0, 900}};
+  });
+  FreezeAnswered holder = From("a", 900), other = From("c", 800);
+  holder.epoch = holder.promised = other.epoch = other.promised = 7;
+  EXPECT_THAT(DecidedAfter(s, holder, other), HasSubstr("candidate.take: ")) << "a's data are of term 4 too";
+  holder.position.lineage = 5;
+  EXPECT_THAT(DecidedAfter(s, holder, other), HasSubstr("candidate.yield: a"));
+}
+
 TEST(KnownLogs, ARestartedHolderWaitsForAReplicaThatIsReplaying) {
   State s = RestartedHolder(kGuarded);
   EXPECT_THAT(DecidedAfter(s, Refusal("a"), Refusal("c", 500)),
