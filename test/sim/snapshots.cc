@@ -129,7 +129,8 @@ void World::PutSnapshotsRight() {
       std::any_of(nodes_.begin(), nodes_.end(), [](const Node& n) { return n.agent_up && n.state.lead; });
   if (led || waited < 30) return;
   const auto log = [](const Node& n) {
-    return std::tuple(n.node_up && !n.db.broken, std::max(n.state.memory.lineage, n.state.memory.held),
+    const bool unusable = n.db.broken || (n.state.frozen && n.state.frozen_at.offset == 0);
+    return std::tuple(n.node_up && !unusable, std::max(n.state.memory.lineage, n.state.memory.held),
                       n.db.log.end);
   };
   const auto best = std::max_element(nodes_.begin(), nodes_.end(),
