@@ -203,7 +203,9 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"late2", 70211862},    // the create of a replaced bootstrap landed a minute late: people must delete it
     {"flushed", 71380898},  // the checker protected writes that a restore in place had given up
     {"short3", 71270858},   // a longer log took over from before a term that had not recorded its opening
-    {"snapshots", 72000438},   // people accepted the loss on a member that has no position
+    {"snapshots", 72000438},  // people accepted the loss on a member that has no position
+    {"restore", 73100205},  // a standby keeps writes that were acknowledged in a term that an old lock hides
+    {"restore", 73101682},  // the same
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same

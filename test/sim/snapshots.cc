@@ -112,13 +112,12 @@ void World::CheckOverwrite(int m, int leader) {
 }
 
 // People do what `status` says, but only where the rules S9 and S10 leave the choice to them: a volume came back
-// older, an old lock has hidden a term of `async`, the last primary's log is gone, or only a new clone has its end.
+// older, an old lock has hidden a term, the last primary's log is gone, or only a new clone has its end.
 void World::PutSnapshotsRight() {
   const int64_t waited = (now_ - live_since_) / kSec;
   if (waited == 0 || waited % 15 != 0 || record_ == nullptr) return;
-  const bool term_hidden = restored_ > 0 && record_->durability == Durability::kAsync;
   for (Node& n : nodes_) {
-    if (!n.keeps || !(restored_volumes_ || term_hidden)) continue;
+    if (!n.keeps || !(restored_volumes_ || restored_ > 0)) continue;
     Trace(n.index, "PEOPLE re-initialise a member that has kept lost writes");
     LoseDisk(n.index);
     ReviveNode(n.index);
