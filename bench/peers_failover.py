@@ -80,7 +80,8 @@ class Mainstay:
 
     @staticmethod
     def switchover(c: Cluster, old: Member) -> None:
-        c.wait("a switchover", lambda: old.ctl("switchover", check=False).returncode == 0, BOUND, 0.5)
+        # Status 5: it may still happen. Asking again would then switch over a second time.
+        c.wait("a switchover", lambda: old.ctl("switchover", check=False).returncode in (0, 5), BOUND, 0.5)
 
 
 class Patroni:
@@ -119,6 +120,7 @@ def fault(a: Contender, c: AnyCluster, name: str, old: AnyMember, load: Load, si
         old.agent.resume()
     else:
         a.switchover(c, old)
+        another(c, old, load, since)
 
 
 def one_run(a: Contender, c: AnyCluster, name: str, o: argparse.Namespace, pressure: "contextlib.AbstractContextManager | None" = None) -> dict:
@@ -169,7 +171,7 @@ def note(a: Contender, c: AnyCluster, name: str, r: dict, o: argparse.Namespace,
 
 
 @contextlib.contextmanager
-def cluster_of(a: Contender, parameters: "dict[str, str]", gave_up: dict) -> Iterator[AnyCluster]:
+def cluster_of(a: Contender, parameters: "dict[str, str]", gave_up: dict, logs: str) -> Iterator[AnyCluster]:
     c = a.make(parameters)
     try:
         yield c
@@ -177,12 +179,13 @@ def cluster_of(a: Contender, parameters: "dict[str, str]", gave_up: dict) -> Ite
         why = str(failure).splitlines()[0]
         gave_up.setdefault(a.name, []).append(why)
         out(f"  {a.name:24} did not come back: {why}")
+        keep(c, os.path.join(logs, f"{a.name.replace('/', '-').replace(' ', '-')}-gave-up-{len(gave_up[a.name])}"))
     finally:
         c.close()
 
 
 def contend(a: Contender, o: argparse.Namespace, runs: dict, gave_up: dict) -> None:
-    with cluster_of(a, {}, gave_up) as c:
+    with cluster_of(a, {}, gave_up, o.logs) as c:
         c.start()
         c.prepare()
         for name in o.only or FAULTS:
@@ -220,7 +223,7 @@ def contend_loaded(a: Contender, disk: str, o: argparse.Namespace, runs: dict, u
     """All runs share one cluster, because it takes minutes to fill."""
     with contextlib.ExitStack() as stack:
         volumes = stack.enter_context(contextlib.closing(ThrottledVolumes())) if disk == "throttled" else None
-        c = stack.enter_context(cluster_of(a, o.size.parameters(), gave_up))
+        c = stack.enter_context(cluster_of(a, o.size.parameters(), gave_up, o.logs))
         for m in c.members:
             m.data_dir = os.path.join(m.home, "pg", "data")
             if volumes:
@@ -230,6 +233,7 @@ def contend_loaded(a: Contender, disk: str, o: argparse.Namespace, runs: dict, u
         peers_loaded.fill(c, o.size)
         if volumes:
             undisturbed[a.name] = events_without_a_fault(c, volumes, o)
+            out(f"  {a.name:24} no fault    {'; '.join(undisturbed[a.name]) or 'no restart, no change of the primary'}")
         for name in [f for f in LOADED_FAULTS if f in (o.only or FAULTS)] * o.runs:
             peers_loaded.dirty_buffers(c, o.size)
             note(a, c, name, one_run(a, c, name, o, under_pressure(c, volumes, o)), o, runs, f"{disk}-")
