@@ -114,7 +114,9 @@ void IngestFreezeAsked(Context& c, const FreezeAsked& e) {
   if (e.cause == Cause::kLost) Insert(&m.known, e.from);
   s.following_epoch = 0;
   // Let the candidate finish. If this member began its own freeze now, they could void each other forever.
-  if (e.from != c.set().self.name) s.next_attempt = std::max(s.next_attempt, c.now + c.set().freeze_wait * 2);
+  // An administrator's failover does not wait: the blocked attempts of four others would leave it no turn.
+  if (e.from != c.set().self.name && c.now >= s.forced_until)
+    s.next_attempt = std::max(s.next_attempt, c.now + c.set().freeze_wait * 2);
   if (again && s.saved.promised_to == m.promised_to) {
     c.out.push_back(AnswerFreeze{e.from, Answer(c, e, true, "")});
     return;

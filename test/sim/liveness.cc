@@ -154,7 +154,10 @@ bool World::MayGoOnWithout(uint32_t gone) const {
     if (n == nullptr) continue;
     if (member.no_failover || (plan_.no_failover >> n->index & 1) != 0) return false;
     const Database& d = n->db;
-    const Epoch lineage = (n->agent_up ? n->state.memory : n->durable).lineage;
+    const election::PersistentState& memory = n->agent_up ? n->state.memory : n->durable;
+    const Epoch lineage = memory.lineage;
+    // An agent that died before it saw the stream still takes the data for those that were loaded from files.
+    if (memory.rolled_back) continue;
     // (Volatile data are as good as gone if their member is being shut down, or has not finished copying them.)
     const EngineRun& e = n->engine;
     const bool copies = e.active && e.op.op == election::EngineOp::kFollow && e.goal.branch == -1;

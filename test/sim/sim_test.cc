@@ -206,6 +206,8 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"snapshots", 72000438},  // people accepted the loss on a member that has no position
     {"restore", 73100205},  // a standby keeps writes that were acknowledged in a term that an old lock hides
     {"restore", 73101682},  // the same
+    {"snapshots", 73141309},   // the others' blocked attempts postponed --accept-loss forever
+    {"volatile", 74031119},    // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same
