@@ -153,8 +153,9 @@ def one_run(a: Contender, c: AnyCluster, name: str, o: argparse.Namespace, press
             "two_primaries_s": round(sum(ms for _, _, ms in prober.both(since)) / 1e3, 2), **met}
 
 
-def keep(c: AnyCluster, folder: str) -> None:
+def keep(a: Contender, c: AnyCluster, logs: str, occasion: str) -> None:
     """Who loses writes has a right to an explanation."""
+    folder = os.path.join(logs, f"{a.name}-{occasion}".replace("/", "-").replace(" ", "-"))
     for m in c.members:
         os.makedirs(os.path.join(folder, m.name), exist_ok=True)
         for name in os.listdir(m.home):
@@ -167,7 +168,7 @@ def note(a: Contender, c: AnyCluster, name: str, r: dict, o: argparse.Namespace,
     runs.setdefault(name, {}).setdefault(a.name, []).append(r)
     out(f"  {a.name:24} {name:11} " + "  ".join(f"{k} {v}" for k, v in r.items()))
     if r["lost"] or r["both_acknowledged_ms"] or (part and r["alone"]):
-        keep(c, os.path.join(o.logs, f"{part}{a.name.replace('/', '-').replace(' ', '-')}-{name}-{len(runs[name][a.name])}"))
+        keep(a, c, o.logs, f"{part}{name}-{len(runs[name][a.name])}")
 
 
 @contextlib.contextmanager
@@ -179,7 +180,7 @@ def cluster_of(a: Contender, parameters: "dict[str, str]", gave_up: dict, logs: 
         why = str(failure).splitlines()[0]
         gave_up.setdefault(a.name, []).append(why)
         out(f"  {a.name:24} did not come back: {why}")
-        keep(c, os.path.join(logs, f"{a.name.replace('/', '-').replace(' ', '-')}-gave-up-{len(gave_up[a.name])}"))
+        keep(a, c, logs, f"gave-up-{len(gave_up[a.name])}")
     finally:
         c.close()
 

@@ -17,11 +17,10 @@ void RefuseFailoverIfBehind(Context& c) {
   State& s = c.s;
   if (!AdminIs(s, AdminKind::kFailover) || !s.admin->force || !s.attempt.self_frozen) return;
   if (s.attempt.cause != Cause::kForced && s.attempt.cause != Cause::kLost) return;
-  const auto log = [](const Position& p) { return std::pair(p.lineage, p.offset); };
   Position newest = s.frozen_at;
   Name ahead;
   for (const FreezeAnswered& a : s.attempt.answers) {
-    if (!a.frozen || log(a.position) <= log(newest)) continue;
+    if (!a.frozen || KeyOf(a.position) <= KeyOf(newest)) continue;
     newest = a.position;
     ahead = a.from;
   }

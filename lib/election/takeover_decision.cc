@@ -81,10 +81,7 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
     return {TakeoverDecision::kTake, s.set->self.name, "no member has usable data; " + DescribeAnswers(all)};
   TakeoverDecision decision = DecidePrior(s, all, counted, forced);
   // S9: `async` goes on beside a longer log if its member may not be the primary.
-  const auto ahead = [&](const FreezeAnswered* a) {
-    return std::pair(a->position.lineage, a->position.offset) >
-           std::pair(s.frozen_at.lineage, s.frozen_at.offset);
-  };
+  const auto ahead = [&](const FreezeAnswered* a) { return KeyOf(a->position) > KeyOf(s.frozen_at); };
   decision.behind = !forced && !s.memory.site.following && s.frozen_at.lineage != 0 &&
                     std::any_of(counted.begin(), counted.end(), ahead);
   return decision;

@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "lib/election/core_internal.h"
@@ -12,6 +13,10 @@ namespace mainstay::election {
 
 inline constexpr int kMostYields = 3;        // to one member, before a candidate stops counting on it
 inline constexpr int kMostLeasesToWait = 6;  // for a member that may have more, if the rules allow going on
+
+// Orders logs of different histories: by their lineage, then by their length.
+using LogKey = std::pair<Epoch, uint64_t>;
+inline LogKey KeyOf(const Position& p) { return {p.lineage, p.offset}; }
 
 bool NoFailover(const State& s, const Name& n);
 std::vector<FreezeAnswered> Answers(const State& s);

@@ -8,8 +8,8 @@ namespace mainstay::election {
 namespace {
 
 // Sort key of a log: its lineage (if `by_lineage`), then its length.
-std::pair<Epoch, uint64_t> Log(const FreezeAnswered& a, bool by_lineage) {
-  return {by_lineage ? a.position.lineage : 0, a.position.offset};
+LogKey Log(const FreezeAnswered& a, bool by_lineage) {
+  return by_lineage ? KeyOf(a.position) : LogKey(0, a.position.offset);
 }
 
 // `least`: the smallest replay backlog among the members with the longest log.
@@ -53,7 +53,7 @@ bool WaitedEnough(const State& s, const FreezeAnswered& best, bool by_lineage,
 // The best of `able`: the longest log, then the tie-breakers of Better().
 const FreezeAnswered* BestRanked(const State& s, const std::vector<const FreezeAnswered*>& able,
                                  bool by_lineage) {
-  std::pair<Epoch, uint64_t> longest;
+  LogKey longest;
   for (const FreezeAnswered* a : able) longest = std::max(longest, Log(*a, by_lineage));
   uint64_t least = UINT64_MAX;
   for (const FreezeAnswered* a : able)
@@ -116,10 +116,10 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   std::vector<const FreezeAnswered*> able;
   const bool ranked = by_lineage || s.set->volatile_data;
   uint64_t longest = 0;
-  std::pair<Epoch, uint64_t> newest;
+  LogKey newest;
   for (const FreezeAnswered* a : counted) {
     longest = std::max(longest, a->position.offset);
-    newest = std::max(newest, {a->position.lineage, a->position.offset});
+    newest = std::max(newest, KeyOf(a->position));
     // Lineage 0 with data: a new cluster that was never opened; eligible if no member has more.
     if (!NoFailover(s, a->from) && (a->position.lineage != 0 || a->position.offset != 0)) able.push_back(a);
   }
@@ -130,7 +130,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   // Data that were never opened would become a second cluster beside those that were.
   const bool second_cluster = best->position.lineage == 0 && newest.first != 0;
   const bool stands = SyncMode(s) || !by_lineage || NewerDataMayExist(s) || second_cluster;
-  const bool behind = ranked ? stands && std::pair(best->position.lineage, best->position.offset) < newest
+  const bool behind = ranked ? stands && KeyOf(best->position) < newest
                              : best->position.offset < longest;
   if (behind)
     return {TakeoverDecision::kBlocked, "",

@@ -7,6 +7,13 @@ namespace mainstay::sim {
 
 using election::Durability;
 
+namespace {
+
+// What the member's agent knows, or will know when it starts.
+const election::PersistentState& MemoryOf(const Node& n) { return n.agent_up ? n.state.memory : n.durable; }
+
+}  // namespace
+
 // The faults are over: everything is put right, and the cluster gets a bounded time to be well.
 void World::HealAll() {
   live_phase_ = true;
@@ -89,6 +96,9 @@ bool World::Good(std::string* why) const {
     const Database& s = nodes_[m].db;
     if (!s.running || !s.rx || s.conn_to != p || !d.tx[m].up || !d.tx[m].streaming || s.conn_epoch != d.epoch)
       return *why = nodes_[m].name + " does not stream from " + nodes_[p].name + " under its epoch", false;
+    // MayGoOnWithout expects nothing of such data, so the mark must not last.
+    if (MemoryOf(nodes_[m]).rolled_back)
+      return *why = nodes_[m].name + " streams, but its data still count as rolled back", false;
     const election::Member* member = r.FindMember(nodes_[m].name);
     if (member == nullptr) return *why = nodes_[m].name + " is not in the record", false;
     if (member->no_failover) continue;
@@ -141,7 +151,7 @@ bool World::MayGoOnWithout(uint32_t gone) const {
     const bool retaken = !r.start && !r.history.empty() && r.base > r.history.back().epoch;
     for (const auto& v : r.voters) {
       const Node* n = left(v);
-      if (n != nullptr && retaken && (n->agent_up ? n->state.memory : n->durable).lineage < r.base) continue;
+      if (n != nullptr && retaken && MemoryOf(*n).lineage < r.base) continue;
       have += n != nullptr && r.FindMember(v)->data_nonce == "d" + std::to_string(n->db.nonce) ? 1 : 0;
       begun = begun || (n != nullptr && n->db.log.end >= r.start->offset);
     }
@@ -154,7 +164,7 @@ bool World::MayGoOnWithout(uint32_t gone) const {
     if (n == nullptr) continue;
     if (member.no_failover || (plan_.no_failover >> n->index & 1) != 0) return false;
     const Database& d = n->db;
-    const election::PersistentState& memory = n->agent_up ? n->state.memory : n->durable;
+    const election::PersistentState& memory = MemoryOf(*n);
     const Epoch lineage = memory.lineage;
     // An agent that died before it saw the stream still takes the data for those that were loaded from files.
     if (memory.rolled_back) continue;
