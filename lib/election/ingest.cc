@@ -107,8 +107,11 @@ void See(Context& c, const std::string& version, const Record& record, bool read
     s.must_read = false;
     return;
   }
-  // Probation needs an unbroken hold, and an older record breaks it.
-  if (older && (s.lead || s.phase == Phase::kProbation))
+  // Probation needs an unbroken hold, and an older record breaks it. So does a holder's own late create, which can
+  // land once the lock is deleted: going on under it would lower the epoch.
+  const bool own_former = s.lead && doubt.empty() && record.holder == s.set->identity && s.view != nullptr &&
+                          record.epoch < s.view->epoch;
+  if (own_former || (older && (s.lead || s.phase == Phase::kProbation)))
     doubt = "this holder's record was replaced by an older one";
   if (older && doubt.empty() && !NoDataToKeep(s)) doubt = "the record is older than what was seen";
   s.foreign = OtherCluster(s, record);

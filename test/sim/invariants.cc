@@ -212,8 +212,11 @@ void World::CheckStep(int m, const election::Event& event, Epoch open_before, bo
   const election::State& s = n.state;
   const auto* done = std::get_if<election::StoreDone>(&event);
   if (done != nullptr && done->op != election::StoreOp::kRead &&
-      done->outcome == election::StoreOutcome::kUnknown)
+      done->outcome == election::StoreOutcome::kUnknown) {
     nodes_[m].unanswered_at = now_;
+    // If that release is lost, only the member itself knows that it has stopped cleanly and can stream at once.
+    if (!n.db.running && record_ != nullptr && !record_->release.released) nodes_[m].relied_on = false;
+  }
   if (s.permit_until > permit_before) {
     const bool write = done != nullptr && done->op != election::StoreOp::kRead &&
                        done->outcome == election::StoreOutcome::kOk;

@@ -207,6 +207,8 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"restore", 73100205},  // a standby keeps writes that were acknowledged in a term that an old lock hides
     {"restore", 73101682},  // the same
     {"snapshots", 73141309},   // the others' blocked attempts postponed --accept-loss forever
+    {"people", 80081530},      // the checker expected a standby of a primary whose release was lost
+    {"late2", 80210797},       // a founder went on under its own late create of a lower epoch
     {"volatile", 74031119},    // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
