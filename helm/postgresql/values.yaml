@@ -494,6 +494,10 @@ tls:
     # -- Lifetime, and how long before expiry it is renewed.
     duration: 2160h
     renewBefore: 720h
+    # -- The Certificate's subject, in cert-manager's fields. Empty: {organizations: [Mainstay]}.
+    subject: {}
+    # -- {algorithm, size, encoding} of its key, such as {algorithm: RSA, size: 3072}. Empty: ECDSA with 256 bits.
+    privateKey: {}
 
 # -- Agent, shim, election, TLS among the agents, permissions, monitoring: see charts/mainstay/values.yaml.
 mainstay: {}

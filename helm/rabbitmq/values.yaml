@@ -156,6 +156,10 @@ tls:
     # -- Lifetime, and how long before expiry it is renewed.
     duration: 2160h
     renewBefore: 720h
+    # -- The Certificate's subject, in cert-manager's fields. Empty: {organizations: [Mainstay]}.
+    subject: {}
+    # -- {algorithm, size, encoding} of its key, such as {algorithm: RSA, size: 3072}. Empty: ECDSA with 256 bits.
+    privateKey: {}
 
 backup:
   # -- Where the definitions go, each rabbitmq.backup.interval; messages are not backed up. s3://BUCKET/PREFIX?region=REGION,

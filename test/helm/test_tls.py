@@ -53,6 +53,17 @@ class Rendered(Case):
         self.assertNotIn("admin.mainstay", spec["dnsNames"])
         self.assertEqual(spec["ipAddresses"], ["192.0.2.1", "2001:db8::1"])
 
+    def test_the_certificate_has_a_subject_and_the_chosen_key(self):
+        """With a SelfSigned issuer, Java refuses a certificate without a subject."""
+        for chart in (CHART, REDIS):
+            spec = find(self.render(chart, MANAGED), "Certificate")["spec"]
+            self.assertEqual(spec["subject"], {"organizations": ["Mainstay"]})
+            self.assertEqual(spec["privateKey"], {"algorithm": "ECDSA", "size": 256, "rotationPolicy": "Always"})
+        chosen = {"tls.certManager.subject.countries[0]": "NL", "tls.certManager.privateKey.algorithm": "RSA"}
+        spec = find(self.render(CHART, {**MANAGED, **chosen}), "Certificate")["spec"]
+        self.assertEqual((spec["subject"], spec["privateKey"]), ({"countries": ["NL"]}, {"algorithm": "RSA", "rotationPolicy": "Always"}))
+        self.assertIn("algorithm", self.helm.refusal(*sets({**MANAGED, "tls.certManager.privateKey.size": 4096})))
+
     def test_refusals(self):
         for given, words in (({"tls.names[0]": "Agent.pg.mainstay"}, "would be a role"), ({"tls.names[0]": "*.pg.mainstay"}, "would be a role"),
                              ({"tls.existingSecret": "pg-tls"}, "the agents' key"), ({**MANAGED, "postgresql.serverTlsSecret": "own"}, "two sources"),

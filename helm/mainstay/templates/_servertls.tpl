@@ -103,6 +103,8 @@ Without a certificate it has at most {blocker}.
 {{- define "mainstay.serverTls.certificate" -}}
 {{- if eq (.serverTls.source | default "") "certManager" -}}
 {{- $settings := merge (deepCopy .root.Values.tls.certManager) (dict "duration" "2160h" "renewBefore" "720h" "issuerRef" dict) -}}
+{{- /* A SelfSigned issuer copies the subject into the issuer's name, and Java refuses an empty one. */ -}}
+{{- $_ := set $settings "subject" ($settings.subject | default (dict "organizations" (list "Mainstay"))) -}}
 {{- if not $settings.issuerRef.name }}{{ fail "tls.certManager.issuerRef.name is missing: name the Issuer that signs the servers' certificate" }}{{ end -}}
 {{- include "mainstay.managedCertificate" (dict "root" .root "name" .serverTls.secret "names" .serverTls.names "settings" $settings) -}}
 {{- end -}}

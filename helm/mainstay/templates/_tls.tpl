@@ -27,7 +27,7 @@ Mutual TLS of the agents: with the user's Secret, one that cert-manager issues, 
 {{- end }}
 {{- end -}}
 
-{{/* A Certificate of cert-manager. Dict: root, name, names, settings (issuerRef, duration, renewBefore). */}}
+{{/* A Certificate of cert-manager. Dict: root, name, names, settings (issuerRef, duration, renewBefore; optionally subject, privateKey). */}}
 {{- define "mainstay.managedCertificate" }}
 ---
 apiVersion: cert-manager.io/v1
@@ -40,7 +40,10 @@ spec:
     {{- toYaml .settings.issuerRef | nindent 4 }}
   duration: {{ .settings.duration }}
   renewBefore: {{ .settings.renewBefore }}
-  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
+  {{- with .settings.subject }}
+  subject: {{ toJson . }}
+  {{- end }}
+  privateKey: {{ merge (dict "rotationPolicy" "Always") (.settings.privateKey | default (dict "algorithm" "ECDSA" "size" 256)) | toJson }}
   usages: [digital signature, key encipherment, client auth, server auth]
   {{- $names := dict }}
   {{- range .names }}
