@@ -7,7 +7,7 @@ import subprocess
 from base import BOUND, main
 from redis_case import RedisCase
 from redis_harness import RedisCluster, server_version
-from redis_load import PASSWORD, Resp
+from redis_load import APP, PASSWORD, Resp, RespError
 
 CHART = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../helm/redis/templates/_pod.tpl")
 # What every module begins with (redismodule.h): its context holds the function that finds all others.
@@ -19,11 +19,20 @@ static int set(const char *name, long long value, void *data, void **error) {
   depth = value;
   return (void)name, (void)data, (void)error, 0;
 }
+static int (*reply)(void *, long);
+static int list(void *context, void **words, int count) { return (void)words, (void)count, reply(context, 0); }
 int RedisModule_OnLoad(void *context, void **words, int count) {
   int (*name)(void *, const char *, int, int) = 0;
   (void)words, (void)count;
   if ((*(Find *)context)("RedisModule_SetModuleAttribs", &name) != 0) return 1;
   name(context, "tiny", 1, 1);
+  int (*create)(void *, const char *, void *, const char *, int, int, int) = 0;
+  if ((*(Find *)context)("RedisModule_CreateCommand", &create) || (*(Find *)context)("RedisModule_ReplyWithArray", &reply)) return 1;
+  if (create(context, "FT._LIST", list, "readonly", 0, 0, 0)) return 1;
+  void *(*command)(void *, const char *) = 0;
+  int (*categorize)(void *, const char *) = 0;
+  if (!(*(Find *)context)("RedisModule_GetCommand", &command) && !(*(Find *)context)("RedisModule_SetCommandACLCategories", &categorize) &&
+      categorize(command(context, "FT._LIST"), "admin")) return 1;  // as RediSearch does
   int (*number)(void *, const char *, long long, unsigned, long long, long long, void *, void *, void *, void *) = 0;
   int (*load)(void *) = 0;
   if ((*(Find *)context)("RedisModule_RegisterNumericConfig", &number) != 0) return 0;  // Redis 6.2
@@ -34,7 +43,8 @@ int RedisModule_OnLoad(void *context, void **words, int count) {
 
 
 class WithRoot(RedisCluster):
-    more_users = (f"user root on >{PASSWORD} ~* &* +@all",)
+    more_users = (f"user root on >{PASSWORD} ~* &* +@all", f"user tenant on >{PASSWORD} ~tenant:* +@all -@admin",
+                  f"user limited on >{PASSWORD} ~* +@all -@admin -FT._LIST")
 
 
 class Modules(RedisCase):
@@ -68,6 +78,16 @@ class Modules(RedisCase):
                 self.assertEqual(session("CONFIG", "GET", "tiny.depth"), ["tiny.depth", "7"])
                 session.close()
         self.finish(load)
+
+    def test_applications_may_list_their_search_indexes(self):
+        def indexes(member, user):
+            session = Resp(member.pg_port, user)
+            self.addCleanup(session.close)
+            return session("FT._LIST")
+        for m in self.c.members:
+            self.assertEqual(indexes(m, APP), [])
+            for user in ("tenant", "limited") if server_version() >= [7, 2] else ("limited",):  # before 7.2, modules' commands are in no category
+                self.assertRaisesRegex(RespError, "NOPERM", indexes, m, user)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 #include "lib/engine/redis/server_users.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -33,6 +34,20 @@ Command SetUser(const std::string& name, const AclRules& rules) {
 NamedValues OwnUsers(NamedValues listed) {
   std::erase_if(listed, [](const auto& user) { return !absl::StartsWith(user.first, kReserved); });
   return listed;
+}
+
+// RediSearch counts the list of its indexes as administration, but applications ask for it at their start. It shows
+// nothing new to a user that may read all keys. Later rules can still take it away.
+void AllowListingIndexes(AclUsers* users) {
+  static const auto* const usual = new AclRules{"+@all", "-@admin"};
+  for (auto& [name, rules] : *users) {
+    const auto has = [&all = rules](const char* rule) {
+      return std::count(all.begin(), all.end(), rule) > 0;
+    };
+    const auto at = std::search(rules.begin(), rules.end(), usual->begin(), usual->end());
+    if (at != rules.end() && (has("~*") || has("allkeys")) && !has("+FT._LIST"))
+      rules.insert(at + 2, "+FT._LIST");
+  }
 }
 
 }  // namespace
@@ -117,6 +132,9 @@ absl::Status ServerUsers::Apply(MonoTime deadline) {
   if (server_.version().major == 0) MAINSTAY_RETURN_IF_ERROR(server_.FetchInfo(deadline, "server").status());
   const AclUsers accepted = AcceptedUsers();
   Configured users = WantedUsers(accepted, server_.version());
+  // A server refuses a rule for a command that it does not know.
+  MAINSTAY_ASSIGN_OR_RETURN(const Reply known, server_.Ask({"COMMAND", "INFO", "FT._LIST"}, deadline));
+  if (!known.items.empty() && !known.items[0].items.empty()) AllowListingIndexes(&users.wanted);
   // A restarted agent does not know which users the server has, so it sends all of them again.
   const AclUsers before = sent_.value_or(AclUsers{});
   AclUsers next;
