@@ -204,7 +204,7 @@ rpc::DatabaseView Database(const State& s, const engine::Details& details, const
   // Readiness, load balancers and the coordinator take a replica that streams for one that serves.
   if (!s.db.ports_closed) db.streaming_from = s.db.streaming_from;
   db.activity = details.activity;
-  if (s.db.ports_closed && db.activity.empty()) db.activity = "ports closed after a switchover";
+  if (s.db.ports_closed && db.activity.empty()) db.activity = "ports closed while clients move";
   db.pending_restart = details.pending_restart;
   db.start_unix_ms = details.start_unix_ms;
   db.replayed_unix_ms = details.replayed_unix_ms;

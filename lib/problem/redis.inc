@@ -51,7 +51,7 @@ MAINSTAY_PROBLEM(kRedisNoPort, "redis.no-port", kDatabase, kCritical, kOfRun,
     "The primary requires TLS and has no TLS port, so no client can connect",
     "Remove the cause that is named, or remove `tls.required`.")
 MAINSTAY_PROBLEM(kRedisPortClosed, "redis.port-closed", kDatabase, kCritical, kOfRun,
-    "A former primary cannot open a port that it closed for a switchover",
+    "A former primary cannot open a port that it closed after a switchover or a crash",
     "End the process that has taken the port. The server's log names any other cause.")
 MAINSTAY_PROBLEM(kRedisSharedCa, "redis.shared-ca", kCertificate, kRisk, kLasting,
     "The members trust every certificate of a CA that Mainstay did not make",

@@ -11,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/engine/redis/conf/conf.h"
 #include "lib/engine/redis/data_dir.h"
 #include "lib/problem/redis.h"
 
@@ -21,6 +22,8 @@ namespace {
 constexpr Duration kPortsHeld = std::chrono::milliseconds(2500);
 // TLS opens first: a member that finds only the plain port may take the other for blocked.
 constexpr const char* kPortNames[] = {"tls-port", "port"};
+// In place of a run id that is not known yet.
+constexpr char kNextProcess[] = "next";
 
 bool IsPortRefused(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) && RedisCode(status).empty();
@@ -51,11 +54,28 @@ absl::Status ClientPorts::Prepare(MonoTime deadline) {
   for (const char* name : kPortNames)
     if (values.contains(name) && values[name] != "0") ports[name] = values[name];
   if (ports.empty()) return absl::OkStatus();
-  run_id_ = info.server.value_or(ServerFacts{}).run_id;
+  return Note(std::move(ports), info.server.value_or(ServerFacts{}).run_id);
+}
+
+absl::Status ClientPorts::Note(NamedValues ports, std::string run_id) {
+  run_id_ = std::move(run_id);
   MAINSTAY_RETURN_IF_ERROR(WriteTransientFile(
       NotePath(), absl::StrCat(absl::StrJoin(ports, " ", absl::PairFormatter(" ")), " run_id ", run_id_)));
   closed_ = std::move(ports);
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ClientPorts::StartClosed(const NamedValues& parameters) {
+  NamedValues ports;
+  if (PlainPort(options_) != 0) ports["port"] = absl::StrCat(PlainPort(options_));
+  if (const auto own = parameters.find("tls-port"); own != parameters.end() && own->second != "0")
+    ports.insert(*own);
+  std::string lines;
+  for (const auto& [name, port] : ports) lines += ConfLine(name, "0");
+  MAINSTAY_RETURN_IF_ERROR(Note(std::move(ports), kNextProcess));
+  held_until_ = BootClock().Now() + kPortsHeld;
+  server_.set_defers_tls_port(true);
+  return lines;
 }
 
 absl::Status ClientPorts::Close(MonoTime deadline) {
@@ -80,7 +100,7 @@ absl::Status ClientPorts::OpenPort(const std::string& name, MonoTime deadline) {
     const absl::Status set = server_.Ask({"CONFIG", "SET", name, closed_[name]}, deadline).status();
     if (RedisCode(set) == "ERR")
       return absl::FailedPreconditionError(absl::StrCat(
-          "the port ", closed_[name], " was closed for a switchover and cannot be opened again (",
+          "the port ", closed_[name], " was closed for a change of the primary and cannot be opened again (",
           set.message(), "). End the process that has taken it, or see the server's log"));
     MAINSTAY_RETURN_IF_ERROR(set);
   }
@@ -89,10 +109,11 @@ absl::Status ClientPorts::OpenPort(const std::string& name, MonoTime deadline) {
 }
 
 absl::Status ClientPorts::Open(MonoTime deadline) {
+  server_.set_defers_tls_port(false);
   if (!closed()) return absl::OkStatus();
   held_until_ = MonoTime();
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "server"));
-  if (info.server.value_or(ServerFacts{}).run_id != run_id_) closed_.clear();
+  if (run_id_ != kNextProcess && info.server.value_or(ServerFacts{}).run_id != run_id_) closed_.clear();
   absl::Status status;
   for (const char* name : kPortNames)
     if (closed_.contains(name)) status.Update(OpenPort(name, deadline));
@@ -108,7 +129,7 @@ absl::Status ClientPorts::OpenToLead(MonoTime deadline) {
 }
 
 void ClientPorts::Run(bool leads, MonoTime deadline) {
-  if (!closed() || (!leads && BootClock().Now() < held_until_)) return;
+  if (!leads && BootClock().Now() < held_until_) return;
   const absl::Status opened = Open(deadline);
   // The probe reports a server that is silent or busy.
   if (IsPortRefused(opened)) board_.Set(problem::kRedisPortClosed, std::string(opened.message()));
@@ -116,6 +137,7 @@ void ClientPorts::Run(bool leads, MonoTime deadline) {
 
 void ClientPorts::Forget() {
   closed_.clear();
+  server_.set_defers_tls_port(false);
   held_until_ = MonoTime();
   unlink(NotePath().c_str());  // one that stays names ports that are open, or another process
   board_.Forget(problem::kRedisPortClosed);

@@ -1,8 +1,8 @@
-// Closes the TCP ports of a primary that hands over, until Services and load balancers have moved. Drivers retry
-// a refused connection by themselves, but pass READONLY on to the application. Links that exist go on, and the
-// agent has the unix socket. No safety rule relies on this.
+// Closes the TCP ports of a primary that hands over or has crashed, until Services and load balancers have moved.
+// Drivers retry a refused connection by themselves, but pass READONLY on to the application. Links that exist go
+// on, and the agent has the unix socket. No safety rule relies on this.
 //
-//   open    Prepare notes the ports in a file, for the next agent. Close leads to held
+//   open    Prepare notes the ports in a file, for the next agent. Close and StartClosed lead to held
 //   held    for a few seconds, unless the server is to lead again or the agent is new
 //   due     each probe tries to open them, and warns if another process has taken one
 //
@@ -29,7 +29,9 @@ class ClientPorts {
   void Load();                              // what an earlier agent left closed
   absl::Status Prepare(MonoTime deadline);  // before writes are paused
   absl::Status Close(MonoTime deadline);    // does nothing unless prepared
-  void AwaitHold(MonoTime deadline);        // ends early if the server does
+  // For a server that is about to be launched with these `parameters`. Returns the last lines of its configuration.
+  absl::StatusOr<std::string> StartClosed(const NamedValues& parameters);
+  void AwaitHold(MonoTime deadline);  // ends early if the server does
   absl::Status Open(MonoTime deadline);
   absl::Status OpenToLead(MonoTime deadline);
   void Run(bool leads, MonoTime deadline);          // with each probe
@@ -38,6 +40,7 @@ class ClientPorts {
 
  private:
   std::string NotePath() const { return options_.shim_socket + ".ports"; }
+  absl::Status Note(NamedValues ports, std::string run_id);
   absl::Status OpenPort(const std::string& name, MonoTime deadline);
 
   const Options& options_;

@@ -67,11 +67,11 @@ absl::Status RedisEngine::StartOnce(bool with_users, MonoTime deadline) {
 }
 
 absl::StatusOr<Info> RedisEngine::Launch(bool with_users, bool for_replay, MonoTime deadline) {
+  ports_.Forget();
   MAINSTAY_RETURN_IF_ERROR(PrepareFiles(with_users, for_replay));
   session_.OnStart();
   link_.OnStart();
   tls_port_.OnStart();
-  ports_.Forget();
   tls_.Invalidate();
   users_.OnStart();
   upkeep_.OnStart();
@@ -100,7 +100,12 @@ absl::Status RedisEngine::PrepareFiles(bool with_users, bool for_replay) {
                             BuildConf({&options_, &settings, aof ? "yes" : "no", aof_name, &unknown}));
   MAINSTAY_RETURN_IF_ERROR(users_.PrepareFile(with_users, aof, settings_.program_version()));
   const std::string replay = for_replay && file == SavedFile::kAof ? settings_.ConfForReplay() : "";
-  return AtomicWriteFile(ConfPath(options_), conf + replay, {.mode = 0600});
+  // Clients may still be routed to a member that was the primary until its server ended.
+  std::string closed;
+  if (data_.epoch != 0 && data_.following == 0 && !board_.Alone()) {
+    MAINSTAY_ASSIGN_OR_RETURN(closed, ports_.StartClosed(settings.parameters));
+  }
+  return AtomicWriteFile(ConfPath(options_), conf + closed + replay, {.mode = 0600});
 }
 
 absl::Status RedisEngine::EnsureStarted(MonoTime deadline) {

@@ -40,6 +40,9 @@ class Server {
   absl::StatusOr<NamedValues> GetParameters(const std::string& pattern, MonoTime deadline);
   NamedValues ParametersIn(const Reply& reply) const;
   NamedValues& closed_ports() { return closed_ports_; }
+  // The server was started with closed ports, so TlsPort adds its port to them instead of opening it.
+  bool defers_tls_port() const { return defers_tls_port_; }
+  void set_defers_tls_port(bool defers) { defers_tls_port_ = defers; }
 
   absl::Status Launch(MonoTime deadline);  // does not wait for an answer
   absl::Status Stop(MonoTime deadline);    // kills it if it does not exit in time
@@ -63,6 +66,7 @@ class Server {
 
   Connection control_{&canceller_}, probe_{&canceller_};
   NamedValues closed_ports_;
+  bool defers_tls_port_ = false;
   ServerVersion version_;
   bool answered_ = false;
   bool launched_ = false;  // and not ready yet

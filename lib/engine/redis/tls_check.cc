@@ -101,7 +101,7 @@ absl::Status TlsCheck::Check(bool poll, bool greet, MonoTime deadline) {
     return absl::OkStatus();
   }
   if (poll) Poll(values, deadline);
-  if (greet) Decide(values, greet, deadline);
+  if (greet) Decide(values, !server_.closed_ports().contains("tls-port"), deadline);
   return absl::OkStatus();
 }
 

@@ -233,7 +233,11 @@ absl::Status TlsPort::Open(NamedValues* values, MonoTime deadline) {
         absl::StrCat("the port ", options_.tls_port, " belongs to ", owner, "; set redis.tls_port"));
   }
   for (const auto& [name, value] : wanted) {
-    if ((*values)[name] != value) MAINSTAY_RETURN_IF_ERROR(Set(name, value, deadline));
+    if (name == "tls-port" && server_.defers_tls_port()) {
+      server_.closed_ports()[name] = value;
+    } else if ((*values)[name] != value) {
+      MAINSTAY_RETURN_IF_ERROR(Set(name, value, deadline));
+    }
     changes_[name] = (*values)[name] = value;  // an earlier agent may have set it
   }
   return absl::OkStatus();

@@ -108,6 +108,34 @@ class ClosedPorts(LinksCase):
         self.assertEqual(former.server_pid(), server)
         self.finish(c, load)
 
+    def check_a_crash(self, c):
+        """Whoever is still routed to the former primary must be refused, not told READONLY."""
+        former = self.start(c)
+        began = time.monotonic()
+        former.kill_server()
+        c.wait("the server has ended", lambda: not (listens(former.pg_port) or listens(former.tls_port)), BOUND, 0.001)
+        c.wait("a port is open", lambda: listens(former.pg_port) or listens(former.tls_port), BOUND, 0.005)
+        self.assertGreater(time.monotonic() - began, HOLD)
+        self.assertIsNot(c.wait_links(), former)
+        c.wait_green()
+        c.lead_by(former)
+        c.wait_links()
+        self.assertEqual((listens(former.pg_port), listens(former.tls_port)), ("tls/required" not in c.overrides, True))
+
+    def test_a_crash(self):
+        self.check_a_crash(self.cluster(3))
+
+    def test_a_crash_with_tls_required(self):
+        c = self.cluster(3)
+        c.overrides["tls/required"] = True
+        self.check_a_crash(c)
+
+    def test_a_crash_with_a_tls_port_of_the_users(self):
+        c = self.cluster(3)
+        for m in c.members:
+            m.serve_own(c.issue())
+        self.check_a_crash(c)
+
     def test_the_way_back_with_tls_required(self):
         c = self.cluster(2)
         c.overrides["tls/required"] = True
