@@ -101,6 +101,7 @@ int main(int argc, char** argv) {
   program.run_agent = RunAgent;
   program.run_coordinator = mainstay::agent::RunCoordinator;
   program.run_pool = mainstay::pool::Run;
+  program.reconnect_pool = mainstay::pool::Reconnect;
   program.run_backup = mainstay::ctl::RunBackupVerb;
   program.run_source = mainstay::ctl::RunSourceVerb;
   return mainstay::ctl::Main({argv + 1, argv + argc}, program);

@@ -15,6 +15,7 @@ struct AgentFlags {
   std::vector<std::string> sets;             // "path=value"
   std::map<std::string, std::string> named;  // flag -> value
   bool prepare = false;                      // of `pool`
+  bool reconnect = false;                    // of `pool`
 };
 // A short flag for the setting at `path`.
 struct NamedFlag {

@@ -63,7 +63,19 @@ int RunPool(const AgentFlags& flags, const Program& program) {
     *program.err << "mainstay: this build has no pool\n";
     return kExitFailed;
   }
-  return program.run_pool(*settings, source, flags.prepare);
+  if (!flags.reconnect) return program.run_pool(*settings, source, flags.prepare);
+  if (flags.prepare) {
+    *program.err << "mainstay: give either --prepare or --reconnect\n";
+    return kExitUsage;
+  }
+  if (const absl::Status asked = program.reconnect_pool(*settings); !asked.ok()) {
+    *program.err << "mainstay: PgBouncer could not be asked: " << asked.message()
+                 << "\nRun this beside the pool, as its user and with its --config.\n";
+    return kExitFailed;
+  }
+  *program.out << "The pool " << settings->name
+               << " replaces each of its server connections once its transaction has ended.\n";
+  return kExitOk;
 }
 
 }  // namespace mainstay::ctl

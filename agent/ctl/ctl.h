@@ -45,6 +45,7 @@ struct Program {
   // Likewise for the role `coordinator`.
   std::function<int(const agent::CoordinatorSettings&, const agent::ConfigSource&)> run_coordinator;
   int (*run_pool)(const agent::PoolSettings&, const agent::ConfigSource&, bool prepare) = nullptr;
+  absl::Status (*reconnect_pool)(const agent::PoolSettings&) = nullptr;
   // Runs `backup ...` and `restore` (agent/backup/verbs). Must be set for these verbs.
   int (*run_backup)(const std::string& verb, const BackupFlags&, CommonFlags, const Program&) = nullptr;
   // Runs `source ...` (agent/source), with a valid configuration of PostgreSQL.

@@ -182,6 +182,8 @@ void AddPoolFlags(Grammar* app, CommandLine* p) {
   app->Add("--config", &p->agent.config_file, "configuration file (docs/POOL.md)");
   app->Add("--set", &p->agent.sets, "path=value, overrides the file; repeatable");
   app->Add("--prepare", &p->agent.prepare, "only write the files with which PgBouncer starts");
+  app->Add("--reconnect", &p->agent.reconnect,
+           "only have the running PgBouncer renew its server connections; its clients stay connected");
 }
 
 // `logs`, `config show` and `config edit` (logs_verb.h, config_edit_verbs.h).

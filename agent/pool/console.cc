@@ -95,7 +95,7 @@ absl::Status Console::Pause(bool gently) {
 absl::Status Console::Resume(uint32_t pool_size) {
   MAINSTAY_RETURN_IF_ERROR(Run(absl::StrCat("SET default_pool_size = ", pool_size)).status());
   // PgBouncer imposes the search_path, time zone and so on of its first server login on all later ones, until this.
-  MAINSTAY_RETURN_IF_ERROR(Run("RECONNECT").status());
+  MAINSTAY_RETURN_IF_ERROR(Reconnect());
   absl::Status resumed = Run("RESUME").status();
   // After SIGTERM it cannot resume. Its clients are better off with another pool than waiting here.
   if (absl::StrContains(resumed.message(), "shutting down"))

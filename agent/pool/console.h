@@ -47,6 +47,8 @@ class Console {
   // Does not wait for open transactions. `gently`: lets server logins finish first.
   absl::Status Pause(bool gently);
   absl::Status Resume(uint32_t pool_size);
+  // Replaces each server connection once its transaction has ended.
+  absl::Status Reconnect() { return Run("RECONNECT").status(); }
 
   // Disconnects clients whose transaction is on another server than `primary`: a dead one would never answer.
   // Returns how many logins are stuck like that, which only EndLogins reaches.

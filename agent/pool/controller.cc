@@ -165,6 +165,10 @@ absl::Status Controller::Steer(const Decision& d, Report* report) {
     MAINSTAY_RETURN_IF_ERROR(PointAt(*d.target));
   if (applied_ && d.target && applied_->defaults != d.target->defaults)
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(true, "settings of a role or database have changed"));
+  if (d.target && !d.target->renewal.empty() && (!applied_ || applied_->renewal != d.target->renewal)) {
+    MAINSTAY_RETURN_IF_ERROR(console_.Reconnect());
+    Log(LogLevel::kInfo, "pool", "renewing the server connections, since the schema has changed");
+  }
   applied_ = d.target;
   if (std::exchange(loaded_, written_) != written_) reload_status_ = LoadParameters();
   if (d.pause == false && state_.paused) {

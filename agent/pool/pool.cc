@@ -99,4 +99,10 @@ int Run(const agent::PoolSettings& settings, const agent::ConfigSource& source, 
   return agent::kExitCannotStart;
 }
 
+absl::Status Reconnect(const agent::PoolSettings& settings) {
+  Console console(settings);
+  MAINSTAY_RETURN_IF_ERROR(console.Connect());
+  return console.Reconnect();
+}
+
 }  // namespace mainstay::pool

@@ -9,12 +9,15 @@
 #ifndef MAINSTAY_AGENT_POOL_POOL_H_
 #define MAINSTAY_AGENT_POOL_POOL_H_
 
+#include "absl/status/status.h"
 #include "agent/config/pool.h"
 
 namespace mainstay::pool {
 
 // Returns the exit code. `prepare`: only writes the files with which PgBouncer starts.
 int Run(const agent::PoolSettings& settings, const agent::ConfigSource& source, bool prepare);
+// Has the running PgBouncer replace each server connection once its transaction has ended.
+absl::Status Reconnect(const agent::PoolSettings& settings);
 
 }  // namespace mainstay::pool
 

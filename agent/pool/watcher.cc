@@ -27,7 +27,9 @@ constexpr char kPoll[] =
     "unnest(setconfig) c"
     " WHERE lower(split_part(c, '=', 1)) = ANY "
     "('{search_path,default_transaction_read_only,timezone,datestyle,"
-    "intervalstyle,client_encoding,standard_conforming_strings}'))";
+    "intervalstyle,client_encoding,standard_conforming_strings}')),"
+    " (SELECT min(application_name) FROM pg_stat_get_activity(NULL) a WHERE starts_with(application_name, $2)"
+    " AND (SELECT rolsuper FROM pg_roles WHERE oid = a.usesysid))";
 
 Server::Link LinkAfter(const absl::Status& status) {
   if (status.ok()) return Server::Link::kAnswers;
@@ -73,7 +75,8 @@ absl::Status Watcher::Poll(const Input& input, Server* server) {
     MAINSTAY_RETURN_IF_ERROR(session_.AwaitConnected(BootClock().Now() + kServerTimeout));
   }
   MAINSTAY_ASSIGN_OR_RETURN(const engine::postgres::Rows rows,
-                            session_.Query((input.report + kPoll).c_str(), {engine::postgres::kHoldPrefix},
+                            session_.Query((input.report + kPoll).c_str(),
+                                           {engine::postgres::kHoldPrefix, engine::postgres::kRenewalPrefix},
                                            BootClock().Now() + kServerTimeout));
   if (!session_.open()) return absl::UnavailableError("the server closed the connection");
   server->endpoint = {PQhostaddr(session_.raw()), address.port};
@@ -83,6 +86,7 @@ absl::Status Watcher::Poll(const Input& input, Server* server) {
   server->members = rows.text(0, 3);
   server->hold = rows.text(0, 4);
   server->defaults = rows.number(0, 5);
+  server->renewal = rows.text(0, 6);
   return absl::OkStatus();
 }
 

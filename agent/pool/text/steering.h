@@ -33,6 +33,7 @@ struct Server {
   bool writable = false;
   int64_t epoch = 0;
   std::string hold;      // without kHoldPrefix; "": none
+  std::string renewal;   // with kRenewalPrefix; "": none
   std::string members;   // "a=10.0.0.1:5432 b=..."
   int64_t defaults = 0;  // digest of those settings of roles and databases that PgBouncer caches
 

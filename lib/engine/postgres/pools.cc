@@ -9,6 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/random.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/health/server_errors.h"
 #include "lib/problem/postgres.h"
 
 namespace mainstay::engine::postgres {
@@ -23,6 +24,10 @@ constexpr Duration kPoolsNoticeWithin = std::chrono::milliseconds(2500);  // or 
 constexpr Duration kHoldWithoutStop = std::chrono::seconds(3);
 constexpr Duration kStopFollowsWithin = std::chrono::seconds(10);
 constexpr uint32_t kSaturatedSeconds = 5;
+constexpr Duration kRenewalTakes =
+    std::chrono::milliseconds(500);  // errors until then are of former connections
+constexpr Duration kRenewalShown = std::chrono::seconds(5);
+constexpr Duration kLongestRenewalBackoff = std::chrono::seconds(30);
 
 constexpr char kPoolSessions[] =
     "SELECT query, clock_timestamp() - state_change > '2 s', current_setting('max_connections')::int"
@@ -30,12 +35,27 @@ constexpr char kPoolSessions[] =
     " - COALESCE(current_setting('reserved_connections', true)::int, 0) FROM pg_stat_get_activity(NULL)"
     " WHERE usesysid = to_regrole($1) AND starts_with(query, '/* pool ') ORDER BY state_change DESC LIMIT "
     "256";
+constexpr char kShowName[] = "SELECT set_config('application_name', $1, false)";
 // Without the query's text, which may hold secrets.
 constexpr char kOldestPooled[] =
     "SELECT pid, format('user %s, database %s, application %L, %s, open for %s s', usename, datname,"
     " application_name, state, round(extract(epoch FROM clock_timestamp() - COALESCE(xact_start, "
     "state_change))))"
     " FROM pg_stat_activity WHERE pid = ANY ($1::int8[]) ORDER BY xact_start LIMIT 1";
+// Transactions that were open when the pause began. Any later one is of a client that has kept its connection.
+constexpr char kOpenSincePause[] =
+    "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE pid = ANY ($1::int8[])"
+    " AND xact_start < clock_timestamp() - interval '0.5 s')";
+constexpr char kEndIdle[] =
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = ANY ($1::int8[]) AND state = 'idle'"
+    " AND backend_type = 'client backend'";
+
+// The backends that keep these pools from holding, as an SQL array.
+std::string PidsOf(const std::vector<PoolReport>& late) {
+  std::vector<uint32_t> pids;
+  for (const PoolReport& r : late) pids.insert(pids.end(), r.pids.begin(), r.pids.end());
+  return absl::StrCat("{", absl::StrJoin(pids, ","), "}");
+}
 
 MonoTime HoldQueryDeadline() { return BootClock().Now() + std::chrono::seconds(2); }
 
@@ -62,7 +82,8 @@ Pools::Pools(const Instance& instance, ControlSession& control, ConfStore& conf)
       board_(instance.board),
       control_(control),
       conf_(conf),
-      hold_(&instance.canceller) {
+      hold_(&instance.canceller),
+      renewal_(&instance.canceller) {
   Configure(options_.settings);
 }
 
@@ -92,14 +113,42 @@ absl::Status Pools::ShowMembers(MonoTime deadline) {
 
 void Pools::Step(bool primary, Details* details, MonoTime deadline) {
   if (hold_.open() && BootClock().Now() > asked_at_ + kHoldWithoutStop) hold_.Close();
+  if (renewal_.open() && BootClock().Now() > renewed_at_ + kRenewalShown) renewal_.Close();
   if (password_file_.empty()) return;
   absl::Status status = ShowMembers(deadline);
   if (primary) {
     const absl::StatusOr<Rows> rows = control_.Sql(kPoolSessions, {kPoolRole}, deadline);
     if (rows.ok()) Publish(PoolReportsIn(*rows), rows->number(0, 2), details);
     status.Update(rows.status());
+    if (rows.ok() && rows->size() > 0) status.Update(RenewIfStale(deadline));
   }
   board_.Track(problem::kPoolUpkeep, status);
+}
+
+// PgBouncer prepares each statement's text once for a server connection. So after a change of the schema, a client
+// that prepares it again gets the outdated one, even if it has just connected.
+absl::Status Pools::RenewIfStale(MonoTime deadline) {
+  const std::optional<MonoTime> failed_at =
+      options_.server_errors == nullptr ? std::nullopt : options_.server_errors->stale_statement_at();
+  const MonoTime now = BootClock().Now();
+  if (!failed_at || *failed_at < renewed_at_ + kRenewalTakes || now < renewed_at_ + renewal_backoff_)
+    return absl::OkStatus();
+  if (!renewal_.open())
+    MAINSTAY_RETURN_IF_ERROR(
+        renewal_.Connect(control_.Local(options_.superuser, options_.socket_dir, 2000), deadline));
+  if (const absl::Status shown =
+          renewal_.Query(kShowName, {kRenewalPrefix + RandomHex(4)}, deadline).status();
+      !shown.ok()) {
+    renewal_.Close();
+    return shown;
+  }
+  // A deployment runs several migrations in a row, so the backoff grows slowly.
+  const bool again = now < renewed_at_ + kLongestRenewalBackoff * 2;
+  renewal_backoff_ = again ? std::min(renewal_backoff_ * 5 / 4, kLongestRenewalBackoff) : kRenewalTakes;
+  renewed_at_ = now;
+  Log(LogLevel::kInfo, "postgres",
+      "a prepared statement is older than the schema: asking the pools to renew their server connections");
+  return absl::OkStatus();
 }
 
 void Pools::Publish(const Reports& reports, int64_t connection_slots, Details* details) {
@@ -144,12 +193,9 @@ absl::Status Pools::Prepare(Duration timeout) {
 }
 
 // The hold is shown before the reports are read. So a pool that is not among them sees it with its first query.
-absl::StatusOr<Pools::Reports> Pools::Ask(const char* step, Duration timeout) {
+absl::StatusOr<Pools::Reports> Pools::Ask(const char* step, Duration timeout, bool end_idle) {
   const std::string hold = step + RandomHex(4);
-  MAINSTAY_RETURN_IF_ERROR(hold_
-                               .Query("SELECT set_config('application_name', $1, false)",
-                                      {kHoldPrefix + hold}, HoldQueryDeadline())
-                               .status());
+  MAINSTAY_RETURN_IF_ERROR(hold_.Query(kShowName, {kHoldPrefix + hold}, HoldQueryDeadline()).status());
   const MonoTime until = BootClock().Now() + timeout;
   for (;;) {
     board_.NoteProgress();  // a slow checkpoint may have used up the operation's time
@@ -159,14 +205,30 @@ absl::StatusOr<Pools::Reports> Pools::Ask(const char* step, Duration timeout) {
       return r.confirms == hold || r.state == pool_state::kSilent || r.state == pool_state::kDown;
     });
     if (late.empty() || BootClock().Now() >= until) return late;
+    if (end_idle)
+      MAINSTAY_RETURN_IF_ERROR(hold_.Query(kEndIdle, {PidsOf(late)}, HoldQueryDeadline()).status());
     MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(std::chrono::milliseconds(4), MonoTime::Never()));
   }
 }
 
+// PgBouncer 1.26 never takes the server connection back from a client that has sent a whole COPY at once, as pgx
+// does. No command separates the two, so that client loses its connection, though between its transactions.
+absl::StatusOr<Pools::Reports> Pools::Attempt() {
+  MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Ask(kHoldPause, kPauseAttempt));
+  if (std::all_of(late.begin(), late.end(), [](const PoolReport& r) { return r.pids.empty(); })) return late;
+  MAINSTAY_ASSIGN_OR_RETURN(const Rows open,
+                            hold_.Query(kOpenSincePause, {PidsOf(late)}, HoldQueryDeadline()));
+  if (open.truth(0, 0)) return late;
+  Log(LogLevel::kInfo, "postgres",
+      "disconnecting the pools' clients that keep a server connection outside of a transaction",
+      {{"pids", PidsOf(late)}});
+  return Ask(kHoldPause, kPauseAttempt, /*end_idle=*/true);
+}
+
 absl::StatusOr<std::string> Pools::NameBlocker(const Reports& late) {
   for (const PoolReport& r : late) {
-    const std::string pids = absl::StrCat("{", absl::StrJoin(r.pids, ","), "}");
-    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, hold_.Query(kOldestPooled, {pids}, HoldQueryDeadline()));
+    MAINSTAY_ASSIGN_OR_RETURN(const Rows rows,
+                              hold_.Query(kOldestPooled, {PidsOf({r})}, HoldQueryDeadline()));
     if (rows.size() > 0)
       return absl::StrCat("a transaction through the pool ", r.name, " has not ended (", rows.text(0, 1),
                           "). Try again when it has, or end it with SELECT pg_terminate_backend(",
@@ -179,7 +241,7 @@ absl::StatusOr<std::string> Pools::NameBlocker(const Reports& late) {
 absl::Status Pools::TryUntil(MonoTime last_attempt) {
   MAINSTAY_RETURN_IF_ERROR(Prepare(kPoolsNoticeWithin));
   for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Ask(kHoldPause, kPauseAttempt));
+    MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Attempt());
     if (late.empty()) return absl::OkStatus();
     const MonoTime next = BootClock().Now() + kBetweenPauses;
     MAINSTAY_RETURN_IF_ERROR(Ask(kHoldSoon, kBetweenPauses).status());

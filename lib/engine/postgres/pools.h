@@ -3,7 +3,10 @@
 //
 //   soon    until all pools poll fast, so that they pause at the same moment
 //   pause   for up to 1 s. If all confirm, the hold lasts until the server ends its session
+//           If only clients that keep a server connection between transactions hold it up, they are disconnected
 //   soon    otherwise, for 0.5 s in which the waiting clients are served; then pause again, or give up
+//
+// It also has them renew their server connections when these hold prepared statements of a former schema.
 //
 // Thread rules: the engine's worker thread, except SetMembers.
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_POOLS_H_
@@ -50,9 +53,12 @@ class Pools {
   using Reports = std::vector<PoolReport>;
 
   absl::Status ShowMembers(MonoTime deadline);
+  absl::Status RenewIfStale(MonoTime deadline);
   void Publish(const Reports& reports, int64_t connection_slots, Details* details);
   absl::Status Prepare(Duration timeout);
-  absl::StatusOr<Reports> Ask(const char* step, Duration timeout);  // returns those that have not confirmed
+  // Returns those that have not confirmed. `end_idle`: ends the sessions that hold them up outside a transaction.
+  absl::StatusOr<Reports> Ask(const char* step, Duration timeout, bool end_idle = false);
+  absl::StatusOr<Reports> Attempt();
   absl::Status TryUntil(MonoTime last_attempt);
   absl::StatusOr<std::string> NameBlocker(const Reports& late);
 
@@ -66,6 +72,9 @@ class Pools {
   uint32_t expected_ = 0;
   Connection hold_;
   MonoTime asked_at_;  // when the last Hold or Insist ended
+  Connection renewal_;
+  MonoTime renewed_at_;
+  Duration renewal_backoff_{};
 
   std::mutex mutex_;  // guards members_
   std::string members_;

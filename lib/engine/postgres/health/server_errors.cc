@@ -103,6 +103,13 @@ bool IsLibraryError(const LoggedError& error) {
           absl::StartsWith(error.message, "could not load library \""));
 }
 
+// The second is for a parameter whose type was dropped, as when a migration replaces an enum.
+bool IsStaleStatement(const LoggedError& error) {
+  return ((error.sqlstate == "0A000" && error.message == "cached plan must not change result type") ||
+          (error.sqlstate == "XX000" && absl::StartsWith(error.message, "cache lookup failed for type "))) &&
+         !RaisedByFunction(error);
+}
+
 // "" if it is not the server's fault.
 std::string FaultOf(const LoggedError& error) {
   if (IsLibraryError(error)) return "a library, such as an extension's, is missing or cannot be loaded";
@@ -184,6 +191,7 @@ void ServerErrors::Add(const LoggedError& error, MonoTime now) {
   if (error.sqlstate == "55P03" && error.user != agent_role_ && !RaisedByFunction(error) &&
       absl::StartsWith(error.message, "canceling statement due to lock timeout"))
     lock_timeouts_.Add(now);
+  if (IsStaleStatement(error)) stale_statement_at_ = now;
   if (RetriesFailedLogin(error, now) && finding.first == &problem::kPlainClientsRejected) return;
   if (finding.first != nullptr) seen_[finding].Add(now);
 }
@@ -191,6 +199,11 @@ void ServerErrors::Add(const LoggedError& error, MonoTime now) {
 bool ServerErrors::LockTimeoutsRecur(MonoTime now) const {
   const std::lock_guard<std::mutex> guard(mutex_);
   return lock_timeouts_.Recurs(now);
+}
+
+std::optional<MonoTime> ServerErrors::stale_statement_at() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  return stale_statement_at_;
 }
 
 bool ServerErrors::Publish(absl::string_view hidden_by, MonoTime now, problem::Board* board) {

@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -40,6 +41,8 @@ class ServerErrors {
   bool Publish(absl::string_view hidden_by, MonoTime now, problem::Board* board);
   // No problem by themselves, since applications set lock_timeout on purpose. Waits for rows are left out.
   bool LockTimeoutsRecur(MonoTime now) const;
+  // When a prepared statement last failed because the schema has changed since it was prepared.
+  std::optional<MonoTime> stale_statement_at() const;
   void Forget();
 
  private:
@@ -51,6 +54,7 @@ class ServerErrors {
   const bool tls_required_;
   mutable std::mutex mutex_;
   Recurrence lock_timeouts_;
+  std::optional<MonoTime> stale_statement_at_;
   std::deque<std::pair<std::string, MonoTime>> failed_logins_;  // the latest, by user
   std::map<Finding, Recurrence> seen_;  // bounded, since findings are made of constants
 };

@@ -1,7 +1,7 @@
 // What a primary's agent and `mainstay pool` tell each other. Both ways go through pg_stat_activity, so a pool
 // needs only a database login, and whatever a process has said ends with its session.
 //
-//   agent -> pools   the application_name of a superuser's session: a hold
+//   agent -> pools   the application_name of a superuser's session: a hold or a renewal
 //   pool -> agent    a comment in front of the query with which it polls: its report
 //
 // Pools outlive upgrades of the agents, so keep both formats. A report's unknown keys are ignored.
@@ -25,6 +25,9 @@ inline constexpr char kPoolGroup[] = "mainstay_pool_managed";
 inline constexpr char kHoldPrefix[] = "mainstay hold ";
 inline constexpr char kHoldSoon[] = "soon-";    // serve, but poll fast
 inline constexpr char kHoldPause[] = "pause-";  // let open transactions end, and begin no others
+
+// A renewal is this and a number that makes it unique. The pools then replace their server connections.
+inline constexpr char kRenewalPrefix[] = "mainstay renew ";
 
 namespace pool_state {
 inline constexpr char kStarting[] = "starting";  // nothing was committed through it yet

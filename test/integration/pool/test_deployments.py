@@ -1,0 +1,86 @@
+#!/usr/bin/python3
+"""What applications do to a pool besides their statements: migrations and bulk loads (docs/POOL.md)."""
+import pathlib
+import socket
+import struct
+import subprocess
+import time
+
+import client_libraries
+import psycopg2
+from harness import BOUND, main, say
+from pool.pool_case import PoolCase, query, settled
+
+READER = pathlib.Path(__file__).with_name("reader.py")
+
+
+class Migration(PoolCase):
+    def start_reader(self, driver, pool, columns):
+        argv = [*client_libraries.python(READER, "psycopg[binary]==3.2.3", "asyncpg==0.30.0"), driver, pool.url(), str(columns)]
+        process = self.enterContext(subprocess.Popen(argv, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(process.kill)
+        self.assertEqual(process.stdout.readline(), f"{columns - 1}\n")
+        return process
+
+    def test_prepared_statements_recover_in_all_pools(self):
+        c = self.make(pools=2)
+        primary = self.start()
+        primary.sql("CREATE TABLE orders AS SELECT 1 AS id")
+        clients = self.clients()
+        for columns in (2, 3):
+            readers = [self.start_reader(driver, pool, columns) for driver in ("psycopg", "asyncpg") for pool in self.pools]
+            primary.sql(f"ALTER TABLE orders ADD note_{columns} text")
+            began = time.monotonic()
+            for reader in readers:
+                reader.communicate(timeout=BOUND)
+                self.assertEqual(reader.returncode, 0)
+            say(f"all had read {columns} columns ten times after {time.monotonic() - began:.1f} s")
+        self.assertEqual(self.finish(clients), [], c.describe())
+
+    def test_the_command_renews_the_server_connections_and_keeps_the_clients(self):
+        self.make()
+        self.start()
+        session = self.session()
+        before = session.run("SELECT pg_backend_pid()")
+        self.assertEqual(session.run("SELECT pg_backend_pid()"), before)
+        argv = [*self.pool.argv, "--reconnect"]
+        subprocess.run(argv, user=self.c.user, check=True, timeout=BOUND)
+        self.assertNotEqual(session.run("SELECT pg_backend_pid()"), before)
+        self.pool.close()
+        answer = subprocess.run(argv, user=self.c.user, check=False, timeout=BOUND, capture_output=True, text=True)
+        self.assertEqual(answer.returncode, 1)
+        self.assertIn("PgBouncer could not be asked", answer.stderr)
+
+
+class BulkLoad(PoolCase):
+    def copy_at_once(self):
+        """A client that has sent a whole COPY without waiting for the server's consent, as pgx does."""
+        connection = psycopg2.connect(self.pool.url(), sslmode="disable")
+        self.addCleanup(connection.close)
+        connection.autocommit = True
+        messages = [(b"Q", b"COPY writes FROM STDIN\0"), (b"d", b"bulk\t1\n"), (b"c", b"")]
+        with socket.fromfd(connection.fileno(), socket.AF_INET, socket.SOCK_STREAM) as raw:
+            raw.settimeout(BOUND)
+            raw.sendall(b"".join(kind + struct.pack("!i", len(body) + 4) + body for kind, body in messages))
+            answer = b""
+            while not answer.endswith(b"Z\0\0\0\5I"):
+                answer += raw.recv(4096) or self.fail(answer)
+        return connection
+
+    def test_a_client_without_a_transaction_refuses_no_switchover(self):
+        c = self.make()
+        primary = self.start()
+        clients, loader = self.clients(), self.copy_at_once()
+        blocker = self.session(self.pool.url() + "?application_name=nightly-report")
+        blocker.run("BEGIN; SELECT 1")
+        self.assertIn("nightly-report", primary.ctl("switchover", check=False).stderr)
+        loader.cursor().execute("SELECT 1")  # a switchover that is refused disconnects nobody
+        blocker.run("COMMIT")
+        primary.ctl("switchover")
+        self.assertIsNot(settled(c), primary)
+        self.assertEqual(query(self.pool.url(), "SELECT n FROM writes WHERE client = 'bulk'"), [(1,)])
+        self.assertEqual(self.finish(clients), [], c.describe())
+
+
+if __name__ == "__main__":
+    main()
