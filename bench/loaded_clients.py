@@ -53,6 +53,7 @@ def main(connections: int, branches: int, anywhere: str, members: "list[str]") -
     jobs = [(f"{anywhere} application_name=orders", order, 1.0)] * connections + [(f"{anywhere} application_name=vacuum", vacuum, 1.0)]
     for job in jobs + [(f"{dsn} application_name=report", report, 0.1) for dsn in members] * REPORTS:
         threading.Thread(target=repeat, args=job, daemon=True).start()
+        time.sleep(0.05)  # hundreds of logins at once would all time out, and be retried, for minutes
     sys.stdin.read()
 
 

@@ -47,8 +47,9 @@ Driver::Driver(DriverOptions options, const DriverParts& parts, election::Persis
                if (done.outcome == election::StoreOutcome::kUnknown) extras_.store_problem = done.problem;
                Handle(std::move(done));
              }),
-      storage_(parts.loop, parts.storage_worker, parts.test_write, options_.engine.health,
-               [this] { peers_.Notify({}); }),
+      storage_(
+          parts.loop, parts.storage_worker, parts.volume_probe, options_.engine.health,
+          [this] { peers_.Notify({}); }, [this] { parts_.engine->NoteStorageBacklog(); }),
       engine_({parts.loop, parts.engine_worker, parts.pulse_worker, parts.engine, parts.fence, &storage_},
               options_.engine,
               {.report =

@@ -62,7 +62,7 @@ struct DriverParts {
   Worker* engine_worker = nullptr;
   Worker* pulse_worker = nullptr;
   Worker* storage_worker = nullptr;  // null: the storage is not measured
-  TestWrite test_write;
+  VolumeProbe volume_probe;
   engine::Engine* engine = nullptr;
   FenceControl* fence = nullptr;
   PeerLink* peers = nullptr;

@@ -217,6 +217,10 @@ void EngineRunner::Launch(Job job) {
   job.serial = ++serial_;
   job.began = loop_->Now();
   job.progress = engine_->Progress();
+  // A shutdown writes all dirty buffers.
+  if (job.kind == Kind::kTask ? job.task == EngineTask::kRestart
+                              : job.kind == Kind::kOp && job.op.op == EngineOp::kCheckpoint)
+    storage_->Suspect();
   WatchOverdue(job, job.deadline - job.began);
   // A probe that is due has no timer any more, and the pulses need one.
   if (job.kind == Kind::kProbe || (probe_due_ && WritesFiles(job))) ProbeIn(options_.probe_interval);

@@ -1,16 +1,8 @@
 #include "agent/driver/storage_watch.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <cerrno>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "lib/base/file.h"
-#include "lib/base/result.h"
 
 namespace mainstay::agent {
 namespace {
@@ -18,40 +10,16 @@ namespace {
 constexpr Duration kRoutineWriteInterval = std::chrono::seconds(10);
 constexpr Duration kSuspiciousWrite = std::chrono::milliseconds(50);
 
-// fsync, not fdatasync: the servers' appends and new files wait for the file system's journal too.
-absl::Status WriteAndSync(const UniqueFd& fd, const std::string& path) {
-  if (!fd.valid()) return ErrnoStatus(errno, "opening", path);
-  MAINSTAY_RETURN_IF_ERROR(WriteFd(fd.get(), "Mainstay times this write.\n", path));
-  return fsync(fd.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "syncing", path);
-}
-
-absl::Status WriteBehindLink(const std::string& path) {
-  struct stat entry {};
-  if (lstat(path.c_str(), &entry) != 0 || !S_ISLNK(entry.st_mode)) return absl::OkStatus();
-  const UniqueFd fd(open(path.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
-  // NFS has no unnamed files, and a named one would get into backups.
-  return !fd.valid() && errno == EOPNOTSUPP ? absl::OkStatus() : WriteAndSync(fd, path);
-}
-
 }  // namespace
 
-TestWrite TestWriteBeside(const std::string& data_dir, const char* log_folder) {
-  return [file = data_dir + ".mainstay.probe",
-          log = log_folder == nullptr ? "" : absl::StrCat(data_dir, "/", log_folder)](absl::Status* outcome) {
-    const MonoTime began = BootClock().Now();
-    *outcome =
-        WriteAndSync(UniqueFd(open(file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600)), file);
-    if (!log.empty()) outcome->Update(WriteBehindLink(log));
-    return BootClock().Now() - began;
-  };
-}
-
-StorageWatch::StorageWatch(Loop* loop, Worker* worker, TestWrite write, const health::Thresholds& thresholds,
-                           std::function<void()> notify)
+StorageWatch::StorageWatch(Loop* loop, Worker* worker, VolumeProbe probe,
+                           const health::Thresholds& thresholds, std::function<void()> notify,
+                           std::function<void()> backlog)
     : loop_(loop),
       worker_(worker),
-      write_(std::move(write)),
+      probe_(std::move(probe)),
       notify_(std::move(notify)),
+      backlog_(std::move(backlog)),
       interval_(thresholds.interval),
       storage_(thresholds.hung_after) {}
 
@@ -86,15 +54,32 @@ void StorageWatch::OnPeer(const election::PeerReport& report) {
 
 void StorageWatch::Write() {
   if (!running_ || storage_.pending()) return;
-  const bool queued = worker_->Run([this, write = write_] {
+  const bool queued = worker_->Run([this, write = probe_.write] {
     absl::Status outcome;
     const Duration took = write(&outcome);
     loop_->Post([this, took, outcome] { Written(took, outcome); });
   });
   if (!queued) return WriteIn(interval_);
   storage_.Begin(loop_->Now());
+  CountOperations();
+  AwaitWrite();
+}
+
+void StorageWatch::AwaitWrite() {
   loop_->Cancel(timer_);
-  timer_ = loop_->At(loop_->Now() + storage_.stall_threshold(), notify_);
+  timer_ = loop_->At(loop_->Now() + storage_.stall_threshold(), [this] {
+    suspect_until_ = loop_->Now() + health::Storage::kWindow;
+    CountOperations();
+    AwaitWrite();
+    notify_();
+  });
+}
+
+void StorageWatch::CountOperations() {
+  const MonoTime now = loop_->Now();
+  if (now >= suspect_until_ || !probe_.operations) return;
+  storage_.CountOperations(now, probe_.operations());
+  if (storage_.IsOverloaded(now)) backlog_();
 }
 
 void StorageWatch::Written(Duration took, const absl::Status& outcome) {
@@ -104,6 +89,7 @@ void StorageWatch::Written(Duration took, const absl::Status& outcome) {
   if (uint64_t held = 0; !outcome.ok() && failures_.Allow(now, &held))
     Log(LogLevel::kWarn, "agent", "a test write failed: check the data volume", {{"error", outcome}});
   if (took >= kSuspiciousWrite) suspect_until_ = now + health::Storage::kWindow;
+  CountOperations();
   WriteIn(now < suspect_until_ ? interval_ : kRoutineWriteInterval);
   if (now < asked_until_) notify_();
 }

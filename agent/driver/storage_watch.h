@@ -2,7 +2,7 @@
 // It writes every 10 s. For half a minute after any sign of trouble, here or on another member, it writes at
 // every probe interval.
 //
-// Thread rules: loop only; `write` is called on the worker.
+// Thread rules: loop only; the probe writes on the worker.
 #ifndef MAINSTAY_AGENT_DRIVER_STORAGE_WATCH_H_
 #define MAINSTAY_AGENT_DRIVER_STORAGE_WATCH_H_
 
@@ -11,6 +11,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "agent/driver/volume_probe.h"
 #include "agent/runtime/base/loop.h"
 #include "agent/runtime/base/worker.h"
 #include "lib/base/log.h"
@@ -20,24 +21,18 @@
 
 namespace mainstay::agent {
 
-// Returns how long the write took, also if it failed.
-using TestWrite = std::function<Duration(absl::Status* outcome)>;
-
-// Overwrites and syncs the file `<data_dir>.mainstay.probe`. If the entry `log_folder` of the data directory is a
-// link to another volume, it syncs an unnamed file there too. `log_folder` may be null.
-TestWrite TestWriteBeside(const std::string& data_dir, const char* log_folder);
-
 class StorageWatch {
  public:
-  // `notify` sends this member's report to the others. Without a `worker`, nothing is measured.
-  StorageWatch(Loop* loop, Worker* worker, TestWrite write, const health::Thresholds& thresholds,
-               std::function<void()> notify);
+  // `notify` sends this member's report to the others. `backlog` is Engine::NoteStorageBacklog. Without a
+  // `worker`, nothing is measured.
+  StorageWatch(Loop* loop, Worker* worker, VolumeProbe probe, const health::Thresholds& thresholds,
+               std::function<void()> notify, std::function<void()> backlog);
 
   void Start();
   void Stop();
   void SetThresholds(const health::Thresholds& thresholds);
 
-  void Suspect();  // a probe or a freeze was slow or failed
+  void Suspect();  // a probe or a freeze was slow or failed, or the server is about to write much
   void OnPeer(const election::PeerReport& report);
 
   std::optional<election::StorageStall> Stall(Duration silence) const;
@@ -47,17 +42,19 @@ class StorageWatch {
 
  private:
   void Write();
+  void AwaitWrite();
+  void CountOperations();
   void Written(Duration took, const absl::Status& outcome);
   void WriteIn(Duration wait);
 
   Loop* const loop_;
   Worker* const worker_;
-  const TestWrite write_;
-  const std::function<void()> notify_;
+  const VolumeProbe probe_;
+  const std::function<void()> notify_, backlog_;
   Duration interval_;
   health::Storage storage_;
   bool running_ = false;
-  TimerId timer_ = 0;       // the next write or, during one, the moment at which it becomes a stall
+  TimerId timer_ = 0;       // the next write or, during one, the next look at it
   MonoTime suspect_until_;  // until then it writes at every `interval_`
   MonoTime asked_until_;    // until then a stalled primary may be waiting for the results
   LogLimiter failures_{std::chrono::minutes(10)};

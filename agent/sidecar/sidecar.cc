@@ -158,7 +158,7 @@ void Sidecar::BuildDriver(election::PersistentState persistent) {
   parts.pulse_worker = &pulse_worker_;
   if (config_.engine->has_server) {
     parts.storage_worker = volume_worker_.get();
-    parts.test_write = TestWriteBeside(DataDirOf(config_), builder_.log_folder);
+    parts.volume_probe = ProbeVolumesOf(DataDirOf(config_), builder_.log_folder);
   }
   parts.engine = engine_.engine.get();
   parts.fence = fence_.get();

@@ -117,6 +117,7 @@ struct Majors {
 struct StorageStall {
   MonoTime since;      // when the first of the slow test writes began
   Duration longest{};  // of these writes, including one that has not ended
+  bool busy = false;   // the volume completes many operations meanwhile: it is overloaded, not broken
 };
 // How quick a member's storage has been lately.
 struct StorageReport {

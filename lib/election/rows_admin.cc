@@ -101,7 +101,13 @@ bool DurabilityRecorded(const State& s) {
   return AdminIs(s, AdminKind::kSetDurability) && Present(s) && s.view->durability_asked == Asked(s);
 }
 
-bool AdminLate(const Context& c) { return c.s.admin.has_value() && c.now >= c.s.admin->deadline; }
+// A switchover whose primary is still shutting down, as on a slow volume, has not failed. That stop has its own limit.
+bool AdminLate(const Context& c) {
+  const State& s = c.s;
+  if (!s.admin.has_value() || c.now < s.admin->deadline) return false;
+  return !AdminIs(s, AdminKind::kSwitchover) || !s.admin->handed_over || s.phase != Phase::kHandover ||
+         s.handover->step != Handover::Step::kStop;
+}
 
 void ActAdminLate(Context& c) {
   if (c.s.admin->kind == AdminKind::kFailover || c.s.admin->kind == AdminKind::kResume)

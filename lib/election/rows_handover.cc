@@ -188,6 +188,8 @@ bool HandoverStopped(const Context& c) {
 void ActHandoverStopped(Context& c) {
   const std::optional<Position>& end = c.s.demotion->log_end;
   c.facts = end ? "clean, the log ends at " + std::to_string(end->offset) : "not clean";
+  if (AdminIs(c.s, AdminKind::kSwitchover))  // the successor needs time after a slow stop too
+    c.s.admin->deadline = std::max(c.s.admin->deadline, c.now + LeaseWait(c.s) / 2);
   if (c.s.restore) EndRestore(c, "a shutdown or a fence was requested meanwhile");
   SetPhase(c, Phase::kReleasing);
 }

@@ -96,11 +96,12 @@ static bool SuccessorIsBetterOff(const Context& c, const StorageStall& stall) {
   return better >= std::max(s.view->freeze, 1);
 }
 
-// A kill would only add a recovery or a full resync on the slow storage.
+// A kill would only add a recovery or a full resync on the slow storage. The load that keeps a volume busy moves
+// with the role, so it proves nothing that an idle successor's volume is quick.
 static bool WaitsForStorage(const Context& c) {
   const DbReport& db = c.s.db;
   return db.state == DbState::kRunning && db.verdict == Verdict::kHung && db.stall.has_value() &&
-         !SuccessorIsBetterOff(c, *db.stall);
+         (db.stall->busy || !SuccessorIsBetterOff(c, *db.stall));
 }
 
 // If the primaries before this one failed too, the cause probably moves with the role, such as a command that
@@ -125,7 +126,17 @@ static bool OpenButHung(const Context& c) {
 
 bool Hung(const Context& c) { return OpenButHung(c) && !MustNotKill(c); }
 
+static std::string DescribeStorage(const Context& c, const StorageStall& stall) {
+  std::string out = "a write takes " + Seconds(stall.longest) + " here";
+  for (const Peer& p : c.s.peers) {
+    if (PeerFresh(c.s, p, c.now) && p.report.storage.has_value())
+      out += ", " + Seconds(p.report.storage->longest) + " on " + p.report.name;
+  }
+  return stall.busy ? out + "; this volume is working through a backlog" : out;
+}
+
 void ActHung(Context& c) {
+  if (c.s.db.stall.has_value()) c.facts = DescribeStorage(c, *c.s.db.stall);
   GiveUp(c, "the database hung");
   // With in-memory data every hang counts: it tells the next primary, for NextKillAt.
   c.s.demotion->failed_early = JustOpened(c) || c.set().volatile_data;
@@ -136,13 +147,7 @@ bool HungByStorage(const Context& c) {
   return OpenButHung(c) && WaitsForStorage(c) && std::string_view(c.s.last_reason) != "primary.slow-storage";
 }
 
-void ActHungByStorage(Context& c) {
-  c.facts = "a write takes " + Seconds(c.s.db.stall.value_or(StorageStall{}).longest) + " here";
-  for (const Peer& p : c.s.peers) {
-    if (PeerFresh(c.s, p, c.now) && p.report.storage.has_value())
-      c.facts += ", " + Seconds(p.report.storage->longest) + " on " + p.report.name;
-  }
-}
+void ActHungByStorage(Context& c) { c.facts = DescribeStorage(c, c.s.db.stall.value_or(StorageStall{})); }
 
 bool HungButNeeded(const Context& c) {
   return OpenButHung(c) && HasNeededData(c) && !WaitsForStorage(c) &&

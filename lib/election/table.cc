@@ -181,7 +181,7 @@ const Row kRows[] = {
      false, Hung, ActHung},
     // Cloud volumes are throttled or paused together.
     {"primary.slow-storage", In(Phase::kPrimary),
-     "the database is hung, its storage is slow, and no successor's is much faster",
+     "the database is hung, its storage is slow, and that is overloaded or no successor's is much faster",
      "The database waits for its storage, and no successor is better off: keep the lock and wait.", "", false,
      HungByStorage, ActHungByStorage},
     // In-memory data die with the process.

@@ -130,8 +130,7 @@ TakeoverDecision Best(const State& s, const std::vector<FreezeAnswered>& answers
   // Data that were never opened would become a second cluster beside those that were.
   const bool second_cluster = best->position.lineage == 0 && newest.first != 0;
   const bool stands = SyncMode(s) || !by_lineage || NewerDataMayExist(s) || second_cluster;
-  const bool behind = ranked ? stands && KeyOf(best->position) < newest
-                             : best->position.offset < longest;
+  const bool behind = ranked ? stands && KeyOf(best->position) < newest : best->position.offset < longest;
   if (behind)
     return {TakeoverDecision::kBlocked, "",
             "the most up-to-date member is not eligible as primary: " + DescribeAnswers(answers)};

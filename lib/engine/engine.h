@@ -238,6 +238,10 @@ class Engine {
   // not block, and also affects a Stop that is running.
   virtual void SetGracePeriod(MonoTime /*end*/) {}
 
+  // Called about every second while the volume is slow because it works through a backlog. Any thread; does not
+  // block.
+  virtual void NoteStorageBacklog() {}
+
   virtual void Cancel() = 0;
   // A counter that rises while the running operation makes progress. Such an operation may exceed its
   // deadline; it gives up once it has stalled for its whole original timeout. Any thread; does not block.

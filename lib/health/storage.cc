@@ -14,6 +14,11 @@ constexpr int kWritesPerSilence = 20;
 constexpr Duration kNoticeable = std::chrono::milliseconds(100);
 constexpr Duration kSlowTotal = std::chrono::seconds(5);
 
+// A tenth of the least that clouds grant a volume, and more than slow test writes cause.
+constexpr int64_t kBusyOperationsPerSecond = 10;
+// Another tenant may be the one that keeps the device busy, so that excuses a silence for only this long.
+constexpr Duration kLongestBacklog = std::chrono::minutes(1);
+
 }  // namespace
 
 void Storage::End(MonoTime now, Duration took, bool ok) {
@@ -21,6 +26,17 @@ void Storage::End(MonoTime now, Duration took, bool ok) {
   writes_.push_back({now - took, now});
   if (ok) proven_at_ = now - took;
   while (writes_.front().ended < now - kWindow) writes_.pop_front();
+}
+
+void Storage::CountOperations(MonoTime now, uint64_t total) {
+  counts_.push_back({now, total});
+  while (counts_.size() > 1 && counts_[1].at <= now - hung_after_ / 2) counts_.pop_front();
+  if (counts_.front().at < now - hung_after_ * 2) return;  // from before a pause in the counting
+  const auto done = static_cast<int64_t>(total - counts_.front().total);
+  const Duration span = std::max(now - counts_.front().at, hung_after_ / 2);
+  if (done >= span * kBusyOperationsPerSecond / std::chrono::seconds(1) &&
+      NoticeableTime(now - hung_after_, now) >= stall_threshold())
+    overloaded_at_ = now;
 }
 
 std::deque<Storage::Write> Storage::Since(MonoTime since, MonoTime now) const {
@@ -31,13 +47,26 @@ std::deque<Storage::Write> Storage::Since(MonoTime since, MonoTime now) const {
   return out;
 }
 
+Duration Storage::NoticeableTime(MonoTime since, MonoTime now) const {
+  Duration total{};
+  for (const Write& write : Since(since, now))
+    if (write.took() >= kNoticeable) total += write.took();
+  return total;
+}
+
+// Throttled work comes in bursts, and the server needs time to answer after the last one.
+bool Storage::IsOverloaded(MonoTime now) const {
+  return overloaded_at_.has_value() && now < *overloaded_at_ + hung_after_;
+}
+
 // After a slow write has ended, the server has `hung_after` to answer again.
 std::optional<election::StorageStall> Storage::Stall(MonoTime now, Duration silence) const {
-  const Duration least = std::max(stall_threshold(), silence / kWritesPerSilence);
+  const bool busy = silence < hung_after_ + kLongestBacklog && IsOverloaded(now);
+  const Duration least = busy ? kNoticeable : std::max(stall_threshold(), silence / kWritesPerSilence);
   std::optional<election::StorageStall> stall;
   for (const Write& write : Since(now - hung_after_, now)) {
     if (write.took() < least) continue;
-    if (!stall.has_value()) stall = election::StorageStall{.since = write.began};
+    if (!stall.has_value()) stall = election::StorageStall{.since = write.began, .busy = busy};
     stall->longest = std::max(stall->longest, write.took());
   }
   return stall;
@@ -51,12 +80,7 @@ election::StorageReport Storage::Report(MonoTime now) const {
   return report;
 }
 
-bool Storage::IsSlow(MonoTime now) const {
-  Duration total{};
-  for (const Write& write : Since(now - kWindow, now))
-    if (write.took() >= kNoticeable) total += write.took();
-  return total >= kSlowTotal;
-}
+bool Storage::IsSlow(MonoTime now) const { return NoticeableTime(now - kWindow, now) >= kSlowTotal; }
 
 // By the median of the last three writes, which a hiccup does not move. A promotion of PostgreSQL copies a WAL
 // segment, which takes some hundred operations of a volume.

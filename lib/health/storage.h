@@ -6,6 +6,7 @@
 #ifndef MAINSTAY_LIB_HEALTH_STORAGE_H_
 #define MAINSTAY_LIB_HEALTH_STORAGE_H_
 
+#include <cstdint>
 #include <deque>
 #include <optional>
 
@@ -25,6 +26,8 @@ class Storage {
   void Begin(MonoTime now) { pending_ = now; }
   void End(MonoTime now, Duration took, bool ok);
   bool pending() const { return pending_.has_value(); }
+  // `total`: the operations that the volume has completed so far, for all its users.
+  void CountOperations(MonoTime now, uint64_t total);
 
   // From this duration on, a write may be the reason why the database counts as hung.
   Duration stall_threshold() const { return hung_after_ / 5; }
@@ -33,6 +36,8 @@ class Storage {
   election::StorageReport Report(MonoTime now) const;  // for the other members
   // Whether clients notice. A single hiccup does not count, unless it lasts for seconds.
   bool IsSlow(MonoTime now) const;
+  // Whether the test writes queue behind other work, which the volume keeps completing.
+  bool IsOverloaded(MonoTime now) const;
   // The least time to allow for an operation that writes much, such as a promotion. 0 on a quick storage.
   Duration OperationTime(MonoTime now) const;
 
@@ -41,11 +46,17 @@ class Storage {
     MonoTime began, ended;
     Duration took() const { return ended - began; }
   };
+  struct Count {
+    MonoTime at;
+    uint64_t total = 0;
+  };
   std::deque<Write> Since(MonoTime since, MonoTime now) const;  // includes the pending one
+  Duration NoticeableTime(MonoTime since, MonoTime now) const;
 
   Duration hung_after_;
   std::deque<Write> writes_;  // of the last kWindow, oldest first
-  std::optional<MonoTime> pending_;
+  std::deque<Count> counts_;  // of the last half of hung_after_, and the one before; oldest first
+  std::optional<MonoTime> pending_, overloaded_at_;
   std::optional<MonoTime> proven_at_;  // when the last successful write began
 };
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Slow is not dead: volumes that pause for all members, for the primary, or only for its agent's own writes."""
+"""Slow is not dead: volumes that are throttled, or that pause for all members, for the primary, or only for its agent's own writes."""
 import contextlib
 import os
 import subprocess
@@ -9,6 +9,7 @@ import unittest
 import disks
 from harness import BOUND, Cluster, ClusterCase, main
 from harness.redis import RedisCase, RedisCluster
+from throttled_volumes import ThrottledVolumes
 
 CAN_RUN = os.geteuid() == 0 and os.path.exists("/dev/loop-control")
 PAUSE = 12  # seconds: more than the lease, and twice probe.hung_after
@@ -130,6 +131,41 @@ class PostgresAgent(Checks, ClusterCase):
                 primary.superuser("SET synchronous_commit = on; SELECT pg_logical_emit_message(true, 'test', '')")
             self.c.wait("one standby votes", lambda: len(primary.status()["durability"]["voters"]) == 1, BOUND)
             standby.start()
+
+
+@unittest.skipUnless(CAN_RUN, "volumes of their own need root and loop devices")
+class Throttled(Checks, unittest.TestCase):
+    """All volumes have the same limit, but only the primary's has work. So the standbys' look quick."""
+
+    def setUp(self):
+        self.volumes = self.enterContext(contextlib.closing(ThrottledVolumes()))
+        self.c = c = self.enterContext(Cluster(3, overrides={"postgresql/parameters/shared_buffers": "256MB"}))
+        for m in c.members:
+            m.data_dir = os.path.join(m.home, "pg", "data")
+            self.volumes.add(os.path.dirname(m.data_dir), c.user, 2 << 30)
+        self.addCleanup(self.volumes.lift)
+        c.start()
+        c.prepare()
+        self.primary = c.wait_ready(BOUND, c.members)
+        self.primary.sql("CREATE TABLE dirty AS SELECT i, repeat('x', 1000) AS text FROM generate_series(1, 1000) i")
+        self.primary.superuser("CHECKPOINT")
+        self.primary.sql("INSERT INTO dirty SELECT i, repeat('x', 1000) FROM generate_series(1, 100000) i", timeout=BOUND)
+        c.standbys_have(self.primary, BOUND, c.members)
+        self.volumes.limit(300, 4 << 20)  # the 110 MB take half a minute
+
+    def test_a_checkpoint_costs_no_primary(self):
+        with self.primary_stays():
+            self.primary.superuser("CHECKPOINT")
+            self.assertRegex("".join(self.primary.decisions()), "primary.slow-storage.*backlog")
+
+    def test_a_switchover_kills_no_server(self):
+        c, old = self.c, self.primary
+        standbys = {m: m.postmaster_pid() for m in c.members if m is not old}
+        target = list(standbys)[-1]
+        self.assertIn(old.ctl("switchover", target.name, check=False).returncode, (0, 5))  # 5: it may still happen
+        self.assertIs(c.wait_primary(2 * BOUND, other_than=old), target)
+        self.assertRegex("".join(old.decisions()), "handover.stopped.*clean, the log ends")
+        self.assertEqual({m: m.postmaster_pid() for m in standbys}, standbys)
 
 
 @unittest.skipUnless(CAN_RUN, "volumes of their own need root and loop devices")

@@ -118,6 +118,7 @@ class PostgresEngine : public Engine {
   }
   void Cancel() override;
   void SetGracePeriod(MonoTime end) override { grace_.Set(end); }
+  void NoteStorageBacklog() override { board_.NoteStorageBacklog(); }
   uint64_t Progress() const override { return board_.progress() + grace_.polls(); }
 
  private:

@@ -196,12 +196,15 @@ bool Postmaster::CatalogLocked() const {
   ping.emplace_back("replication", "mainstay-ping");
   if (SqlState(Connection(&canceller_).Connect(ping, BootClock().Now() + milliseconds(200))).empty())
     return false;
-  const MonoTime until = BootClock().Now() + milliseconds(1500);  // more than the session's lock_timeout
+  const MonoTime began = BootClock().Now();
   Connection session(&canceller_);
   absl::Status status = session.Begin(login);
   while (status.ok() || absl::IsDeadlineExceeded(status)) {
-    if (BootClock().Now() >= until) return true;  // lock_timeout does not apply before authentication
-    board_.NoteProgress();                        // this outlasts a freeze's deadline, but is no hang
+    // More than the session's lock_timeout. A login may also wait for the disk, and a restart would only add to that.
+    const Duration timeout = board_.HasStorageBacklog() ? seconds(15) : milliseconds(1500);
+    if (BootClock().Now() >= began + timeout)
+      return true;          // lock_timeout does not apply before authentication
+    board_.NoteProgress();  // this outlasts a freeze's deadline, but is no hang
     const MonoTime slice = BootClock().Now() + milliseconds(100);
     if (session.connecting()) {
       status = session.AwaitConnected(slice);
@@ -328,6 +331,14 @@ absl::Status Postmaster::StopClean(MonoTime deadline, GracePeriod* grace, uint64
   while (absl::IsDeadlineExceeded(stopped) && BootClock().Now() < until) {
     if (archives = WaitsOnlyForArchiver(until); archives) break;
     stopped = shim_.Stop(std::min(until, BootClock().Now() + milliseconds(300))).status();
+  }
+  // Killed processes would wait for the same volume before they end, and a crash recovery on it would follow.
+  constexpr Duration kLongestSlowStop = std::chrono::minutes(2);
+  const MonoTime limit = grace != nullptr && grace->began() ? grace->end() : until + kLongestSlowStop;
+  while (absl::IsDeadlineExceeded(stopped) && !archives && board_.HasStorageBacklog() &&
+         BootClock().Now() < limit) {
+    board_.NoteProgress();
+    stopped = shim_.Stop(BootClock().Now() + milliseconds(300)).status();
   }
   if (absl::IsDeadlineExceeded(stopped) && !archives && grace != nullptr)
     stopped = AwaitSuccessor(grace, written);

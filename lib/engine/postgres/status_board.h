@@ -33,12 +33,15 @@ class StatusBoard : public problem::Board {
   std::vector<std::string> PendingRestart();  // of the last SetDetails
   void AddLoss(Loss loss) { losses_.Add(std::move(loss)); }
   void NoteProgress() { progress_.fetch_add(1, std::memory_order_relaxed); }
+  void NoteStorageBacklog() { backlog_until_ = (BootClock().Now() + std::chrono::seconds(5)).nanos(); }
+  bool HasStorageBacklog() const { return BootClock().Now() < MonoTime::FromNanos(backlog_until_); }
 
   Details Read(const SettingsGuard& settings);
   uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
 
  private:
   std::atomic<uint64_t> progress_{0};
+  std::atomic<int64_t> backlog_until_{MonoTime().nanos()};
   LossHistory losses_;
 
   std::mutex mutex_;  // guards what follows

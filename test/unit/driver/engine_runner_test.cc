@@ -32,7 +32,7 @@ class Replaying : public engine::FakeEngine {
 struct Watches {
   SimLoop* loop;
   SimWorker pulses{loop};
-  StorageWatch storage{loop, nullptr, nullptr, {}, nullptr};
+  StorageWatch storage{loop, nullptr, {}, {}, nullptr, nullptr};
 };
 
 TEST(EngineRunner, WaitsForAPromotionThatMakesProgress) {

@@ -172,7 +172,7 @@ void SimCluster::StartAgent(const Name& name) {
   parts.engine_worker = n.engine_worker.get();
   parts.pulse_worker = n.pulse_worker.get();
   parts.storage_worker = n.storage_worker.get();
-  parts.test_write = [storage = n.storage_worker.get()](absl::Status*) { return storage->Waited(); };
+  parts.volume_probe.write = [storage = n.storage_worker.get()](absl::Status*) { return storage->Waited(); };
   parts.engine = n.engine.get();
   parts.fence = n.fence.get();
   parts.peers = n.link.get();

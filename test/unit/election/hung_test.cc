@@ -50,6 +50,12 @@ TEST_F(StalledPrimary, YieldsOnlyToAMuchFasterVolume) {
   EXPECT_FALSE(Killed());
 }
 
+TEST_F(StalledPrimary, StaysBesideAnIdleVolumeWhileItsOwnWorksThroughABacklog) {
+  AddPeer("c", kQuick);
+  stall_ = StorageStall{.since = kNow - ms(4000), .longest = ms(4000), .busy = true};
+  EXPECT_FALSE(Killed());
+}
+
 TEST_F(StalledPrimary, StaysIfItAcknowledgesAloneWithASyncSet) {
   s_ = MakePrimary(kGuarded, std::nullopt);
   AddPeer("c", kQuick);

@@ -57,6 +57,31 @@ TEST_F(TestWrites, ASlowWriteExplainsNeitherALaterSilenceNorAnEndlessOne) {
   EXPECT_FALSE(storage_.Stall(now_, ms(60'000)).has_value());
 }
 
+TEST_F(TestWrites, AVolumeThatCompletesOtherWorkIsBusyForALimitedTime) {
+  uint64_t total = 0;
+  const auto busy_after = [&](int operations, Duration took, Duration silence = ms(5000)) {
+    for (int i = 0; i < 8; ++i) {
+      Write(took);
+      storage_.CountOperations(now_, total += static_cast<uint64_t>(operations));
+    }
+    return storage_.Stall(now_, silence).value_or(election::StorageStall{}).busy;
+  };
+  EXPECT_TRUE(busy_after(300, ms(400)));
+  EXPECT_TRUE(busy_after(300, ms(3000), ms(60'000)));
+  EXPECT_FALSE(busy_after(300, ms(3000), ms(70'000)));
+  EXPECT_FALSE(busy_after(10, ms(3000)));  // it is slow by itself
+  EXPECT_FALSE(busy_after(300, ms(20)));   // it does not explain the server's silence
+}
+
+TEST_F(TestWrites, AVolumeThatStopsWorkingIsBusyForOnlySomeSeconds) {
+  storage_.CountOperations(now_, 0);
+  storage_.Begin(now_);
+  for (int second = 1; second <= 9; ++second) {
+    storage_.CountOperations(now_ + ms(1000) * second, 5000);
+    EXPECT_EQ(storage_.IsOverloaded(now_ + ms(1000) * second), second < 8) << second;
+  }
+}
+
 TEST_F(TestWrites, AFailedWriteIsNoProofOfAQuickStorage) {
   Write(ms(1), /*ok=*/false);
   EXPECT_EQ(storage_.Report(now_).age, Duration::max());
