@@ -54,10 +54,12 @@ bool NewerDataMayExist(const State& s) {
          (!m.upgrade.former_id.empty() && s.db.system_id != m.cluster_id);
 }
 
-// Only these causes let a member take over that has not streamed since, and its record names its data.
+// A member that has not streamed since takes over only for these causes, or as a first voter of the upgrade's term
+// (S8). Its record names its data.
 bool DataIdInDoubt(const State& s) {
   const bool any_data = s.attempt.cause == Cause::kForced || s.attempt.cause == Cause::kLost;
-  return any_data && !s.memory.upgrade.former_id.empty() && s.db.at < s.engine_done_at;
+  return (any_data || (HasFormerData(s) && !IsHeld(s))) && !s.memory.upgrade.former_id.empty() &&
+         s.db.at < s.engine_done_at;
 }
 
 std::string UpgradeObstacle(const State& s, MonoTime now) {

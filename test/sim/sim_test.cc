@@ -206,10 +206,13 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"snapshots", 72000438},  // people accepted the loss on a member that has no position
     {"restore", 73100205},  // a standby keeps writes that were acknowledged in a term that an old lock hides
     {"restore", 73101682},  // the same
-    {"snapshots", 73141309},   // the others' blocked attempts postponed --accept-loss forever
-    {"people", 80081530},      // the checker expected a standby of a primary whose release was lost
-    {"late2", 80210797},       // a founder went on under its own late create of a lower epoch
-    {"volatile", 74031119},    // the checker expected a takeover with data that are not known to be whole
+    {"snapshots", 73141309},  // the others' blocked attempts postponed --accept-loss forever
+    {"people", 80081530},     // the checker expected a standby of a primary whose release was lost
+    {"late2", 80210797},      // a founder went on under its own late create of a lower epoch
+    {"undos", 81500397},      // a replica took over with upgraded data that it still took for the former ones
+    {"alone", 81521768},      // people did not reinitialise a member that had missed an undo and an upgrade
+    {"lagging", 81450084},    // people did not go on when a former primary could not confirm a demotion
+    {"volatile", 74031119},   // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same

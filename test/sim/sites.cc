@@ -231,7 +231,14 @@ void World::PutSitesRight() {
     // The incarnation that was granted the token is gone, and people know that no copy runs.
     const bool taken = holder.agent_up && holder.state.standby_leader &&
                        election::TokenOf(holder.state, holder.state.db.source) == election::Token::kTaken;
-    Move(AdminKind::kPromote, late && (sites_->ever_flagged || recycled || diverged || put_back || taken));
+    // A former primary with a longer log than its standby leader keeps that log, and so confirms no demotion.
+    const bool unconfirmed =
+        !record_->site.confirmed && !record_->site.successor.empty() &&
+        std::any_of(nodes_.begin(), nodes_.end(), [&](const Node& n) {
+          return n.db.log.end > holder.db.log.end && !logs_.Contains(n.db.log, holder.db.log);
+        });
+    Move(AdminKind::kPromote,
+         late && (sites_->ever_flagged || recycled || diverged || put_back || taken || unconfirmed));
   }
 }
 

@@ -9,6 +9,7 @@
 #include <algorithm>
 
 #include "lib/election/core.h"
+#include "lib/election/core_internal.h"
 #include "test/sim/world.h"
 
 namespace mainstay::sim {
@@ -124,6 +125,9 @@ void World::NoteUpgrade(int m) {
     stats_.upgraded++;
     const int held = Index(r.upgrade.held);
     upgrades_.turn = {.system = system, .since = r.epoch, .held = held, .holding = held >= 0};
+    // A record names only the data before the last change, so a member that was away may have even older ones.
+    for (const Node& n : nodes_)
+      upgrades_.forked = upgrades_.forked || (n.db.exists && !election::OfCluster(r, Id(n.db.system)));
     if (held >= 0 && held != wiped_ && !logs_.Contains(nodes_[held].db.log, data.end))
       return Fail("hold", r.upgrade.held + " is held without the end of the former log");
     Reached(Moment::upgrade_recorded, m);
