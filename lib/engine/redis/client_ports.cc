@@ -74,7 +74,7 @@ absl::StatusOr<std::string> ClientPorts::StartClosed(const NamedValues& paramete
   for (const auto& [name, port] : ports) lines += ConfLine(name, "0");
   MAINSTAY_RETURN_IF_ERROR(Note(std::move(ports), kNextProcess));
   held_until_ = BootClock().Now() + kPortsHeld;
-  server_.set_defers_tls_port(true);
+  server_.set_defers_tls_port(!parameters.contains("tls-port"));
   return lines;
 }
 
@@ -109,7 +109,14 @@ absl::Status ClientPorts::OpenPort(const std::string& name, MonoTime deadline) {
 }
 
 absl::Status ClientPorts::Open(MonoTime deadline) {
-  server_.set_defers_tls_port(false);
+  if (server_.defers_tls_port()) {
+    // Mainstay's own TLS port opens as after any start, so one that cannot open is withdrawn and tried again.
+    server_.set_defers_tls_port(false);
+    closed_.erase("tls-port");
+    if (!closed()) Forget();
+    tls_.Invalidate();
+    tls_.EnsureChecked(deadline).IgnoreError();  // the next probe tries again
+  }
   if (!closed()) return absl::OkStatus();
   held_until_ = MonoTime();
   MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "server"));

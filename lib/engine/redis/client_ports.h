@@ -19,7 +19,7 @@ namespace mainstay::engine::redis {
 
 class ClientPorts {
  public:
-  ClientPorts(const Instance& instance, Server& server, const TlsCheck& tls)
+  ClientPorts(const Instance& instance, Server& server, TlsCheck& tls)
       : options_(instance.options),
         canceller_(instance.canceller),
         board_(instance.board),
@@ -47,7 +47,7 @@ class ClientPorts {
   const Canceller& canceller_;
   StatusBoard& board_;
   Server& server_;
-  const TlsCheck& tls_;
+  TlsCheck& tls_;
   NamedValues& closed_ = server_.closed_ports();
 
   std::string run_id_;  // of the process whose ports these are

@@ -102,7 +102,9 @@ absl::Status RedisEngine::PrepareFiles(bool with_users, bool for_replay) {
   const std::string replay = for_replay && file == SavedFile::kAof ? settings_.ConfForReplay() : "";
   // Clients may still be routed to a member that was the primary until its server ended.
   std::string closed;
-  if (data_.epoch != 0 && data_.following == 0 && !board_.Alone()) {
+  const bool led = data_.epoch != 0 && data_.following == 0 && !board_.Alone();
+  // Only a start with an open TLS port proves new TLS parameters, and Redis 6.2.0 cannot open a port later.
+  if (led && !guard_.HasUnprovenTls() && settings_.program_version().text != "6.2.0") {
     MAINSTAY_ASSIGN_OR_RETURN(closed, ports_.StartClosed(settings.parameters));
   }
   return AtomicWriteFile(ConfPath(options_), conf + closed + replay, {.mode = 0600});

@@ -125,6 +125,18 @@ class ClosedPorts(LinksCase):
     def test_a_crash(self):
         self.check_a_crash(self.cluster(3))
 
+    def test_a_crash_after_which_the_tls_port_is_taken(self):
+        """That costs the member its TLS links, as after any start, but not its clients."""
+        c = self.cluster(3)
+        former = self.start(c)
+        former.kill_server()
+        c.wait("the server has ended", lambda: not listens(former.tls_port), BOUND, 0.001)
+        with socket.create_server(("127.0.0.1", former.tls_port)):
+            c.wait("it is a ready replica", lambda: listens(former.pg_port) and former.http("/replica")[0] == 200, BOUND)
+            self.assertNotIn("redis.port-closed", [p["id"] for p in former.status().get("problems", [])])
+        c.wait("it has its TLS port", lambda: listens(former.tls_port), BOUND)
+        c.wait_green()
+
     def test_a_crash_with_tls_required(self):
         c = self.cluster(3)
         c.overrides["tls/required"] = True

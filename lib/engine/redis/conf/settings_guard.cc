@@ -215,4 +215,11 @@ absl::Status SettingsGuard::Ran(const Parameters& in_force) {
   return Save(working);
 }
 
+bool SettingsGuard::HasUnprovenTls() const {
+  const std::lock_guard<std::mutex> guard(mutex_);
+  const std::vector<std::string> unproven = UnprovenParameters();
+  return std::any_of(unproven.begin(), unproven.end(),
+                     [](const auto& name) { return name.starts_with("tls-"); });
+}
+
 }  // namespace mainstay::engine::redis

@@ -60,6 +60,7 @@ class SettingsGuard : public BasicSettingsGuard<Settings> {
   bool RefuseIfUnknown(const std::string& name, const ServerVersion& server, const ConfParser& parse);
   // Returns false if, as far as is known, the parameters did not cause the failure.
   bool StartFailed(absl::string_view error_text);
+  bool HasUnprovenTls() const;  // a tls-* parameter with which no server has run yet
   absl::Status Ran(const Parameters& in_force);
 
  private:
