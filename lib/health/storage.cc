@@ -16,8 +16,9 @@ constexpr Duration kSlowTotal = std::chrono::seconds(5);
 
 // A tenth of the least that clouds grant a volume, and more than slow test writes cause.
 constexpr int64_t kBusyOperationsPerSecond = 10;
-// Another tenant may be the one that keeps the device busy, so that excuses a silence for only this long.
-constexpr Duration kLongestBacklog = std::chrono::minutes(1);
+// Another tenant may be the one that keeps the device busy, so that excuses a silence for only this long. One
+// sync can wait for gigabytes of the page cache, as after a promotion, so a minute is too short.
+constexpr Duration kLongestBacklog = std::chrono::minutes(5);
 
 }  // namespace
 

@@ -114,9 +114,10 @@ absl::StatusOr<LogEnd> PostgresEngine::Stop(MonoTime deadline) {
   const absl::StatusOr<Position> drained =
       conf_.role().leads_standbys() ? source_.Drain(std::min(deadline, BootClock().Now() + seconds(3)))
                                     : absl::UnavailableError("no standby leader");
-  const absl::Status status =
-      written.ok() ? postmaster_.StopClean(deadline, conf_.role().primary ? &grace_ : nullptr, *written)
-                   : written.status();
+  const absl::Status status = written.ok()
+                                  ? postmaster_.StopClean(deadline, /*awaits_storage=*/conf_.role().primary,
+                                                          conf_.role().primary ? &grace_ : nullptr, *written)
+                                  : written.status();
   board_.SetActivity("");
   MAINSTAY_RETURN_IF_ERROR(status);
   if (drained.ok() && drained->in_recovery) return LogEnd{drained->offset, drained->timeline, true};
@@ -170,7 +171,11 @@ absl::Status PostgresEngine::Restart(MonoTime deadline) {
   }
   MAINSTAY_RETURN_IF_ERROR(pools_.Hold(began));
   deadline += pools_.BeforeStop(began);
-  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline));
+  const Duration left = deadline - BootClock().Now();
+  MAINSTAY_RETURN_IF_ERROR(postmaster_.StopClean(deadline, /*awaits_storage=*/!standby));
+  // A slow stop must not use up the time for the start.
+  if (board_.HasStorageBacklog()) deadline = std::max(deadline, BootClock().Now() + left);
+  board_.NoteProgress();
   if (standby) {
     MAINSTAY_RETURN_IF_ERROR(conf_.SetRole(before));
     MAINSTAY_RETURN_IF_ERROR(dir_.SetStandbySignal(true));

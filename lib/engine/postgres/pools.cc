@@ -212,7 +212,7 @@ absl::StatusOr<Pools::Reports> Pools::Ask(const char* step, Duration timeout, bo
 }
 
 // PgBouncer 1.26 never takes the server connection back from a client that has sent a whole COPY at once, as pgx
-// does. No command separates the two, so that client loses its connection, though between its transactions.
+// does. No command separates the two, so that client loses its connection when it is seen idle.
 absl::StatusOr<Pools::Reports> Pools::Attempt() {
   MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Ask(kHoldPause, kPauseAttempt));
   if (std::all_of(late.begin(), late.end(), [](const PoolReport& r) { return r.pids.empty(); })) return late;

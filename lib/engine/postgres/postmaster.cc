@@ -320,7 +320,8 @@ absl::Status Postmaster::AwaitCatchUp(GracePeriod* grace, uint64_t written, Mono
   return absl::OkStatus();
 }
 
-absl::Status Postmaster::StopClean(MonoTime deadline, GracePeriod* grace, uint64_t written) {
+absl::Status Postmaster::StopClean(MonoTime deadline, bool awaits_storage, GracePeriod* grace,
+                                   uint64_t written) {
   slots_.CutOffConsumers(deadline);
   drop_sessions_();
   const MonoTime clean_until =
@@ -334,8 +335,10 @@ absl::Status Postmaster::StopClean(MonoTime deadline, GracePeriod* grace, uint64
   }
   // Killed processes would wait for the same volume before they end, and a crash recovery on it would follow.
   constexpr Duration kLongestSlowStop = std::chrono::minutes(2);
-  const MonoTime limit = grace != nullptr && grace->began() ? grace->end() : until + kLongestSlowStop;
-  while (absl::IsDeadlineExceeded(stopped) && !archives && board_.HasStorageBacklog() &&
+  // A member that is leaving still needs time for the kill, and to release the lock.
+  const MonoTime limit =
+      grace != nullptr && grace->began() ? grace->end() - seconds(5) : until + kLongestSlowStop;
+  while (awaits_storage && absl::IsDeadlineExceeded(stopped) && !archives && board_.HasStorageBacklog() &&
          BootClock().Now() < limit) {
     board_.NoteProgress();
     stopped = shim_.Stop(BootClock().Now() + milliseconds(300)).status();

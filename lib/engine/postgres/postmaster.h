@@ -67,7 +67,9 @@ class Postmaster {
   absl::Status AwaitCatchUp(GracePeriod* grace, uint64_t written, MonoTime until);
   // A fast shutdown, then a kill. Within `grace`, the kill waits for a standby to have the WAL, which is known to
   // reach `written`.
-  absl::Status StopClean(MonoTime deadline, GracePeriod* grace = nullptr, uint64_t written = 0);
+  // With `awaits_storage` it also waits for a volume that works through a backlog, beyond `deadline`.
+  absl::Status StopClean(MonoTime deadline, bool awaits_storage = false, GracePeriod* grace = nullptr,
+                         uint64_t written = 0);
   absl::Status StopIfRunning(MonoTime deadline);
   // Waits for any sign of life, and stops a server that gives none within hung_standby_timeout.
   absl::Status StopIfHung(MonoTime deadline);

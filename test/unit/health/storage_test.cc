@@ -67,8 +67,8 @@ TEST_F(TestWrites, AVolumeThatCompletesOtherWorkIsBusyForALimitedTime) {
     return storage_.Stall(now_, silence).value_or(election::StorageStall{}).busy;
   };
   EXPECT_TRUE(busy_after(300, ms(400)));
-  EXPECT_TRUE(busy_after(300, ms(3000), ms(60'000)));
-  EXPECT_FALSE(busy_after(300, ms(3000), ms(70'000)));
+  EXPECT_TRUE(busy_after(300, ms(3000), ms(300'000)));
+  EXPECT_FALSE(busy_after(300, ms(3000), ms(310'000)));
   EXPECT_FALSE(busy_after(10, ms(3000)));  // it is slow by itself
   EXPECT_FALSE(busy_after(300, ms(20)));   // it does not explain the server's silence
 }
