@@ -11,7 +11,7 @@ mainstay_library(NAME engine_postgres UNITY 9
   SOURCES accounts.cc binaries.cc bootstrap.cc clients.cc cloner.cc closed_standby.cc conf_store.cc connection.cc
           control_session.cc copy_plan.cc detacher.cc engine.cc follower.cc freeze.cc primary_client.cc lifecycle.cc
           log_match.cc risk_checks.cc metrics.cc metrics_rows.cc metrics_session.cc metrics_visit.cc opening.cc
-          own_access.cc pools.cc postmaster.cc primary_poller.cc probe.cc probe_reads.cc promote.cc pulse.cc rejoin.cc restored.cc rewinder.cc scram.cc
+          own_access.cc pools.cc postmaster.cc postmaster_stop.cc primary_poller.cc probe.cc probe_reads.cc promote.cc pulse.cc rejoin.cc restored.cc rewinder.cc scram.cc
           settings_review.cc slots.cc standby_slots.cc status_board.cc sync_set.cc upkeep.cc wal_comparer.cc
           wal_position.cc collation_check.cc libpq_environment.cc probe_clients.cc setting_checks.cc tls_check.cc
           init_scripts.cc source/operations.cc source/findings.cc source/follower.cc source/link.cc source/watch.cc source/check.cc source/prepare.cc
