@@ -41,6 +41,19 @@ class Timelines(ClusterCase):
         self.c.wait_primary(BOUND, other_than=old)
         return self.c.wait_ready(BOUND * 2, self.c.members)
 
+    def test_the_wal_summarizer_goes_on_after_a_restore_across_switchovers(self):
+        primary = self.c.primary()
+        if int(primary.superuser("SHOW server_version_num")) < 170000:
+            self.skipTest("the summarizer came with PostgreSQL 17")
+        primary.archive("backup")
+        self.switchover()
+        self.switchover().archive("restore", "--in-place", "--time", self.c.restorable_now(), "--yes", timeout=300)
+        primary = self.c.wait_ready(BOUND * 2, self.c.members)
+        timeline = str(int(history(primary)[0].stem, 16))
+        for m in self.c.members:
+            self.c.wait(f"the summarizer of {m.name} is on timeline {timeline}",
+                        lambda m=m: m.superuser("SELECT summarized_tli FROM pg_get_wal_summarizer_state()") == timeline, BOUND)
+
     def test_back_beyond_a_switchover(self):
         """The time is a moment before DROP DATABASE, and a switchover came after it."""
         primary = self.c.primary()

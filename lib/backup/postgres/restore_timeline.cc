@@ -1,11 +1,12 @@
 // The timelines of a restore: the one on which its recovery stops, and the numbers that the restored data
 // must not get.
 #include <errno.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -14,6 +15,7 @@
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/datadir/datadir.h"
+#include "lib/engine/postgres/sql/traits.h"
 #include "lib/engine/postgres/wal/history.h"
 #include "lib/engine/postgres/wal/wal_records.h"
 
@@ -25,18 +27,20 @@ std::string HistoryPath(const std::string& wal_dir, uint32_t timeline) {
   return wal_dir + object.substr(object.rfind('/'));
 }
 
-// The archive has the segment in which `timeline` ends only under a later timeline's name, where a recovery
-// to `timeline` does not look. The rest is zeroed, because the server reads ahead and rejects foreign pages.
-absl::Status CutLastSegment(const std::string& wal_dir, const engine::postgres::Lineage& lineage,
-                            uint32_t timeline, uint64_t segment) {
+// The archive has the segment in which `timeline` ends only under a later timeline's name. This copies it from
+// `wal_dir` into `to_dir`, under its own. The rest is zeroed, because the server reads ahead and rejects foreign pages.
+absl::Status CopyLastSegment(const std::string& wal_dir, const std::string& to_dir,
+                             const engine::postgres::Lineage& lineage, uint32_t timeline, uint64_t segment) {
   const uint64_t end = engine::postgres::SharedUntil(lineage, UINT64_MAX, timeline);
-  const auto path = [&](uint32_t t) {
-    return absl::StrCat(wal_dir, "/", engine::postgres::WalFileName(t, end, segment));
-  };
-  const std::string from = path(TimelineOfSegment(lineage, end - end % segment, segment)),
-                    to = path(timeline);
   if (end % segment == 0) return absl::OkStatus();
-  if (rename(from.c_str(), to.c_str()) != 0) return ErrnoStatus(errno, "renaming", from);
+  const auto path = [&](const std::string& dir, uint32_t t) {
+    return absl::StrCat(dir, "/", engine::postgres::WalFileName(t, end, segment));
+  };
+  const std::string from = path(wal_dir, TimelineOfSegment(lineage, end - end % segment, segment)),
+                    to = path(to_dir, timeline);
+  std::error_code error;
+  std::filesystem::copy_file(from, to, std::filesystem::copy_options::overwrite_existing, error);
+  if (error) return ErrnoStatus(error.value(), "copying", from);
   for (const uint64_t length : {end % segment, segment})
     if (truncate(to.c_str(), static_cast<off_t>(length)) != 0) return ErrnoStatus(errno, "cutting", to);
   return absl::OkStatus();
@@ -81,8 +85,17 @@ absl::Status Restore::ChooseTimeline(const WalObject& last) {
   MAINSTAY_RETURN_IF_ERROR(lineage.status());
   const uint64_t end = last.start + (last.kind == WalObject::Kind::kTail ? last.to : plan_.archive.segment);
   timeline_ = engine::postgres::TimelineOfPosition(*lineage, scan_->passed() ? scan_->stop() : end - 1);
+  // The WAL summarizer reads each timeline's own file. Without it, it fails every 10 s, holds up each shutdown
+  // for as long, and keeps all WAL.
+  for (const engine::postgres::TimelineEnd& former : lineage->ancestors) {
+    if (engine::postgres::HasIncrementalBackups(plan_.backup.server_version / 10000) &&
+        former.timeline >= plan_.backup.timeline && former.timeline < timeline_)
+      MAINSTAY_RETURN_IF_ERROR(
+          CopyLastSegment(WalDir(), dir_ + "/pg_wal", *lineage, former.timeline, plan_.archive.segment));
+  }
   if (timeline_ == last.timeline) return absl::OkStatus();
-  return CutLastSegment(WalDir(), *lineage, timeline_, plan_.archive.segment);
+  // A recovery to an earlier timeline does not look at the later one's file.
+  return CopyLastSegment(WalDir(), WalDir(), *lineage, timeline_, plan_.archive.segment);
 }
 
 }  // namespace mainstay::backup

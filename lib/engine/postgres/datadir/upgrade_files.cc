@@ -142,19 +142,6 @@ absl::Status CheckTablespacesFree(const DataDir& dir, int major) {
                                                     parts.front(), ", which exists: move it away"));
 }
 
-absl::Status MoveWal(const std::string& data_dir, const std::string& folder) {
-  const std::string wal = data_dir + "/pg_wal";
-  MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));
-  MAINSTAY_ASSIGN_OR_RETURN(const std::vector<std::string> names, NamesIn(wal));
-  for (const std::string& name : names) {
-    const std::string to = absl::StrCat(folder, "/", name);
-    MAINSTAY_RETURN_IF_ERROR(LinkOrCopy(absl::StrCat(wal, "/", name), to));
-    MAINSTAY_RETURN_IF_ERROR(SyncPath(to));
-  }
-  MAINSTAY_RETURN_IF_ERROR(SyncDir(folder));
-  return LinkWal(data_dir, folder);
-}
-
 std::string UpgradedId(const DataDir& dir) {
   if (!Exists(dir.Upgraded() + kUpgradedFile)) return "";
   const DataDir upgraded(dir.Upgraded(), "");

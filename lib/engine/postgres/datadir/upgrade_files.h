@@ -45,8 +45,6 @@ std::string SettingsForUpgrade(int major);
 
 // FailedPrecondition: a tablespace's folder has a directory of that major version, which is not ours to remove.
 absl::Status CheckTablespacesFree(const DataDir& dir, int major);
-// Moves pg_wal of `data_dir` into `folder`, and links to it.
-absl::Status MoveWal(const std::string& data_dir, const std::string& folder);
 
 // The system identifier of complete data in <data>.mainstay.upgrade; "" if there are none.
 std::string UpgradedId(const DataDir& dir);

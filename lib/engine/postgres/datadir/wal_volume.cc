@@ -16,6 +16,7 @@
 #include "absl/strings/strip.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/datadir/volumes.h"
 #include "lib/engine/postgres/wal/crc32c.h"
 
 namespace mainstay::engine::postgres {
@@ -119,8 +120,13 @@ bool HasWalElsewhere(const std::string& data_dir, const std::string& wal_dir) {
 absl::Status LinkWal(const std::string& data_dir, const std::string& folder) {
   const std::string link = data_dir + "/pg_wal";
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));  // the server makes those below
-  MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(folder)));
   std::error_code error;
+  if (Exists(link)) {
+    using std::filesystem::copy_options;
+    std::filesystem::copy(link, folder, copy_options::recursive | copy_options::overwrite_existing, error);
+    if (error) return ErrnoStatus(error.value(), "copying", link);
+  }
+  MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(folder));
   std::filesystem::remove_all(link, error);
   if (!error) std::filesystem::create_directory_symlink(folder, link, error);
   return error ? ErrnoStatus(error.value(), "linking", link) : SyncDir(data_dir);

@@ -30,7 +30,7 @@ absl::Status RemoveUnusedWal(const Options& options, std::vector<std::string> ke
 // Whether the data have a pg_wal that is not in `wal_dir`.
 bool HasWalElsewhere(const std::string& data_dir, const std::string& wal_dir);
 
-// Makes `folder` the pg_wal of a base backup that was just unpacked, which has no log of its own.
+// Makes `folder` the pg_wal of data that were just unpacked or upgraded. The few files of theirs move there.
 absl::Status LinkWal(const std::string& data_dir, const std::string& folder);
 
 // The log in `folder`, and the folder itself if nothing else is in it. DeadlineExceeded: not all of it yet.

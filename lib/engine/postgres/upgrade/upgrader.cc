@@ -145,7 +145,7 @@ absl::Status Upgrader::Finish(int64_t origins, MonoTime deadline,
   MAINSTAY_ASSIGN_OR_RETURN(const std::string wal, options_.wal_dir.empty()
                                                        ? WalFolderForCopy(dir_.path(), deadline)
                                                        : NewWalFolder(options_));
-  if (!wal.empty()) MAINSTAY_RETURN_IF_ERROR(MoveWal(dir, wal));
+  if (!wal.empty()) MAINSTAY_RETURN_IF_ERROR(LinkWal(dir, wal));
   MAINSTAY_RETURN_IF_ERROR(CarryOwnFiles(dir_.path(), dir, ""));
   MAINSTAY_RETURN_IF_ERROR(KeepOriginLimit(origins, dir));
   MAINSTAY_RETURN_IF_ERROR(dir_.GenerateNonce(dir).status());
