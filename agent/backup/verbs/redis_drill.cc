@@ -157,10 +157,12 @@ absl::Status RedisDrill::Run(const std::map<std::string, std::string>& parameter
   result->bytes = plan.snapshot.stream.bytes + cut.bytes;
   result->keys = info.keys.value_or(0);
   MAINSTAY_RETURN_IF_ERROR(CheckKeyCount(info, cut.keys));
-  // Modules other than the servers' own may replicate a command that has failed on the primary too.
-  const auto built_in = [](const std::string& module) { return module == "vectorset" || module == "lua"; };
-  if (std::all_of(info.modules.begin(), info.modules.end(), built_in))
-    MAINSTAY_RETURN_IF_ERROR(CheckReplay(info));
+  if (const absl::Status replayed = CheckReplay(info); !replayed.ok()) {
+    // A module may replicate a command that has failed on the primary too, such as BF.MADD on a full filter.
+    if (!cut.module_commands) return replayed;
+    result->warning =
+        absl::StrCat(replayed.message(), ". If they are a module's, they may have failed on the primary too");
+  }
   for (const backup::DrillCheck& check : options_.checks) {
     if (const absl::Status held = Check(check); !held.ok())
       return absl::Status(held.code(), absl::StrCat(held.message(), " (in the data of ",

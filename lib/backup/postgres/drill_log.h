@@ -31,7 +31,7 @@ struct DrillResult {
   std::string problem;   // "": all was well
   int64_t again_ms = 0;  // interval until the next drill is due; 0: unknown
   int64_t keys = -1;     // Redis: that the server loaded
-  std::string warning;   // how the copy's settings differ from the backup's; it is no failure
+  std::string warning;   // no failure, such as how the copy's settings differ from the backup's
 };
 std::string ToJson(const DrillResult& result);
 absl::StatusOr<DrillResult> ParseDrillResult(absl::string_view text);
