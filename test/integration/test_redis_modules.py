@@ -44,7 +44,7 @@ int RedisModule_OnLoad(void *context, void **words, int count) {
 
 class WithRoot(RedisCluster):
     more_users = (f"user root on >{PASSWORD} ~* &* +@all", f"user tenant on >{PASSWORD} ~tenant:* +@all -@admin",
-                  f"user limited on >{PASSWORD} ~* +@all -@admin -FT._LIST")
+                  f"user limited on >{PASSWORD} ~* +@all -@admin -FT._LIST -role")
 
 
 class Modules(RedisCase):
@@ -88,6 +88,13 @@ class Modules(RedisCase):
             self.assertEqual(indexes(m, APP), [])
             for user in ("tenant", "limited") if server_version() >= [7, 2] else ("limited",):  # before 7.2, modules' commands are in no category
                 self.assertRaisesRegex(RespError, "NOPERM", indexes, m, user)
+
+    def test_applications_may_ask_for_the_role(self):
+        """As Ruby's redis-client and StackExchange.Redis do after they have asked Sentinel."""
+        self.assertEqual(sorted(m.ask("ROLE")[0] for m in self.c.members), ["master", "slave", "slave"])
+        session = Resp(self.c.members[0].pg_port, "limited")
+        self.addCleanup(session.close)
+        self.assertRaisesRegex(RespError, "NOPERM", session, "ROLE")
 
 
 if __name__ == "__main__":

@@ -38,15 +38,19 @@ NamedValues OwnUsers(NamedValues listed) {
 
 // RediSearch counts the list of its indexes as administration, but applications ask for it at their start. It shows
 // nothing new to a user that may read all keys. Later rules can still take it away.
-void AllowListingIndexes(AclUsers* users) {
+// ROLE tells no more than INFO, and Sentinel's protocol has clients check each server with it.
+void AllowHarmlessAdminCommands(AclUsers* users, bool has_search) {
   static const auto* const usual = new AclRules{"+@all", "-@admin"};
   for (auto& [name, rules] : *users) {
     const auto has = [&all = rules](const char* rule) {
       return std::count(all.begin(), all.end(), rule) > 0;
     };
-    const auto at = std::search(rules.begin(), rules.end(), usual->begin(), usual->end());
-    if (at != rules.end() && (has("~*") || has("allkeys")) && !has("+FT._LIST"))
-      rules.insert(at + 2, "+FT._LIST");
+    const auto allow = [&, &all = rules](const char* rule) {
+      const auto at = std::search(all.begin(), all.end(), usual->begin(), usual->end());
+      if (at != all.end() && !has(rule)) all.insert(at + 2, rule);
+    };
+    if (has_search && (has("~*") || has("allkeys"))) allow("+FT._LIST");
+    allow("+role");
   }
 }
 
@@ -134,7 +138,7 @@ absl::Status ServerUsers::Apply(MonoTime deadline) {
   Configured users = WantedUsers(accepted, server_.version());
   // A server refuses a rule for a command that it does not know.
   MAINSTAY_ASSIGN_OR_RETURN(const Reply known, server_.Ask({"COMMAND", "INFO", "FT._LIST"}, deadline));
-  if (!known.items.empty() && !known.items[0].items.empty()) AllowListingIndexes(&users.wanted);
+  AllowHarmlessAdminCommands(&users.wanted, !known.items.empty() && !known.items[0].items.empty());
   // A restarted agent does not know which users the server has, so it sends all of them again.
   const AclUsers before = sent_.value_or(AclUsers{});
   AclUsers next;
