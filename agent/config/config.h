@@ -147,7 +147,8 @@ struct PostgresqlConfig {
   std::vector<UserConfig> users;
   std::vector<DatabaseConfig> databases;
   std::string pool_password_file;  // "" : no pools
-  uint32_t pools = 0;
+  uint32_t pools = 0, session_pools = 0, replica_pools = 0;
+  Duration pool_hold{};
 };
 
 struct RedisConfig {

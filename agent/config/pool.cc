@@ -28,7 +28,7 @@ bool HasOnly(const std::string& text, absl::string_view punctuation) {
 
 // The remedy for a parameter that Mainstay sets itself; null for any other.
 const char* OwnPoolParameter(const std::string& name) {
-  if (name == "pool_mode") return "remove it: only transaction mode can hold clients in a switchover";
+  if (name == "pool_mode") return "set mode";
   if (name == "default_pool_size") return "set size";
   if (name == "max_client_conn") return "set max_clients";
   if (name == "listen_addr" || name == "listen_port") return "use the section listen";
@@ -92,6 +92,10 @@ void CheckPoolFile(const v1::PoolConfig& m, const AddProblem& add) {
     if (std::any_of(value.begin(), value.end(), absl::ascii_iscntrl))
       add(path, value, "has a control character", "write it on one line");
   }
+  if (m.mode() != "transaction" && m.mode() != "session")
+    add("mode", m.mode(), "is not supported", "write transaction or session");
+  if (m.target() != "primary" && m.target() != "replicas")
+    add("target", m.target(), "is not supported", "write primary or replicas");
   CheckBounded("drain", m.drain(), Duration::zero(), std::chrono::hours(24), add);
   CheckPoolListen(m.listen(), add);
   CheckPoolTls(m.tls(), add);
@@ -118,6 +122,8 @@ std::vector<std::string> HbaFields(const std::string& line) {
 
 void CheckPoolAccess(const v1::AgentConfig& m, const AddProblem& add) {
   const v1::Postgresql& p = m.postgresql();
+  // A pool ends a hold by itself after 30 s, and the server must have stopped by then.
+  CheckBounded("postgresql.pool_hold", p.pool_hold(), std::chrono::seconds(1), std::chrono::seconds(15), add);
   if (p.pool_password_file().empty()) return;
   CheckAbsolute("postgresql.pool_password_file", p.pool_password_file(), "the password's file", add);
   for (const std::string& role : {p.superuser(), p.agent_role(), p.replication_role()}) {
@@ -168,6 +174,8 @@ absl::StatusOr<PoolSettings> LoadPoolText(const std::string& text, const ConfigS
                       .members = {m.members().begin(), m.members().end()},
                       .password_file = m.password_file(),
                       .run_dir = m.run_dir(),
+                      .session_mode = m.mode() == "session",
+                      .replicas = m.target() == "replicas",
                       .size = m.size(),
                       .max_clients = m.max_clients(),
                       .parameters = {m.parameters().begin(), m.parameters().end()},

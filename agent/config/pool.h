@@ -17,6 +17,7 @@ struct PoolSettings {
   std::string name;
   std::vector<std::string> members;  // host:port
   std::string password_file, run_dir;
+  bool session_mode = false, replicas = false;
   uint32_t size = 0, max_clients = 0;
   std::map<std::string, std::string> parameters;
   Duration drain{};

@@ -287,6 +287,9 @@ void ConvertPostgresql(const v1::AgentConfig& m, Config* config) {
   out.slot_wal_cap_bytes = p.slot_wal_cap();
   out.pool_password_file = p.pool_password_file();
   out.pools = p.pools();
+  out.session_pools = p.session_pools();
+  out.replica_pools = p.replica_pools();
+  out.pool_hold = ToDuration(p.pool_hold());
   out.superuser = p.superuser();
   out.agent_role = p.agent_role();
   out.replication_role = p.replication_role();

@@ -42,7 +42,7 @@ masterServiceAnnotations | strings | service.primary.annotations
 replicaServiceAnnotations | strings | service.replicas.annotations
 masterNodePort | number 1 65535 | service.primary.nodePort
 replicaNodePort | number 1 65535 | service.replicas.nodePort
-enableReplicaConnectionPooler enableReplicaPooler* replicaPooler* | no | the pool leads only to the primary; use service.replicas
+enableReplicaPooler* replicaPooler* | no | set the type and the source ranges in pool.replicas.service
 *PoolerLoadBalancer *PoolerNodePort | no | set the type and the source ranges in pool.service
 usersIgnoringSecretRotation | skip | passwords are not rotated
 usersWith*SecretRotation | no | passwords are not rotated on a schedule; one changes when its Secret does

@@ -61,6 +61,9 @@ void AddAdmin(Grammar* app, CommandLine* p, const rpc::VerbRow& row) {
   if (row.Has(VerbRow::kSourceStopped))
     app->Add("--source-stopped", &p->command.source_stopped,
              "you vouch that the source was stopped cleanly and stays down");
+  if (row.Has(VerbRow::kForce))
+    app->Add("--force", &p->command.force,
+             "PostgreSQL: go on although transactions through a pool have not ended; those fail");
   if (row.moves_writes) app->FindOption("--timeout")->variable = &p->change.move_timeout;
   if (row.Has(VerbRow::kRolling)) {
     app->Add("--in-place", &p->change.in_place,

@@ -75,6 +75,7 @@ class Change {
     }
     ask_.accept_loss = command_.accept_loss;
     ask_.source_stopped = command_.source_stopped;
+    ask_.force = command_.force;
     ask_.restore_ms = command_.time_ms;
     ask_.backup = command_.backup;
     ask_.shift_expiry = command_.shift_expiry;

@@ -258,6 +258,7 @@ std::vector<election::Name> Driver::Others() const {
 election::PeerReport Driver::OwnReport() const {
   election::PeerReport report = election::Describe(state_, parts_.loop->Now());
   report.storage = storage_.Report();
+  report.sentinel_port = options_.sentinel_port;
   return report;
 }
 

@@ -53,6 +53,7 @@ struct DriverOptions {
   std::string node, zone;
   bool upgrade_by_itself = true;  // upgrade.start: auto
   std::string restore_cluster;
+  uint16_t sentinel_port = 0;
 };
 
 struct DriverParts {

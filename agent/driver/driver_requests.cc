@@ -16,6 +16,7 @@ election::AdminAsked ForElection(const rpc::AdminCommand& command) {
   asked.target = command.target;
   asked.force = rpc::RowOf(command.verb).Has(rpc::VerbRow::kLostWrites) && command.accept_loss;
   asked.source_stopped = command.source_stopped;
+  asked.ends_transactions = command.force;
   asked.dry_run = command.dry_run;
   asked.durability = command.durability;
   return asked;

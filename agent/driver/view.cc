@@ -77,6 +77,7 @@ rpc::MemberView Other(const State& s, const Name& name, MonoTime now) {
     m.no_failover = r.self.no_failover;
     m.peer_address = r.self.peer_address;
     m.db_address = r.self.db_address;
+    m.sentinel_port = r.sentinel_port;
     if (now - p.at >= s.set->suspicion) {
       m.detail = "silent";
       continue;  // its report is too old to show a state

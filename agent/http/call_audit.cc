@@ -89,6 +89,7 @@ audit::Event ToEvent(const rpc::CallRecord& call) {
     e.request->params.emplace_back("accept_loss", call.command.accept_loss ? "true" : "false");
   if (row.Has(rpc::VerbRow::kSourceStopped))
     e.request->params.emplace_back("source_stopped", call.command.source_stopped ? "true" : "false");
+  if (call.command.force) e.request->params.emplace_back("force", "true");
   if (row.Has(rpc::VerbRow::kTask)) e.request->params.emplace_back("task", ToString(call.command.task));
   if (row.Has(rpc::VerbRow::kDurability)) {
     e.request->params.emplace_back("durability", election::ToString(call.command.durability));

@@ -126,6 +126,7 @@ absl::StatusOr<ChangeRequest> ParseChange(const std::string& body) {
   out.ask.meta.set_dry_run(dry_run);
   MAINSTAY_ASSIGN_OR_RETURN(out.ask.accept_loss, flag("accept_loss"));
   MAINSTAY_ASSIGN_OR_RETURN(out.ask.source_stopped, flag("source_stopped"));
+  MAINSTAY_ASSIGN_OR_RETURN(out.ask.force, flag("force"));
   MAINSTAY_ASSIGN_OR_RETURN(out.ask.pending_only, flag("pending_only"));
   MAINSTAY_ASSIGN_OR_RETURN(out.ask.in_place, flag("in_place"));
   return out;

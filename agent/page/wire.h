@@ -22,7 +22,7 @@ struct ChangeRequest {
   coordinator::PlanRequest ask;
 };
 // {cluster, verb: "switchover", id, target?, members?, expected_epoch?, reason?, dry_run?,
-// accept_loss?, pending_only?, in_place?}
+// accept_loss?, force?, pending_only?, in_place?}
 absl::StatusOr<ChangeRequest> ParseChange(const std::string& body);
 // {cluster, id, reason?}
 absl::StatusOr<v1::CancelPlanRequest> ParseCancel(const std::string& body);

@@ -16,11 +16,14 @@ namespace {
 constexpr char kCommit[] =
     "SELECT pg_catalog.pg_logical_emit_message(true, 'mainstay', ''), EXISTS (SELECT FROM "
     "mainstay_pool.verifier(''))";
+constexpr char kRead[] = "SELECT EXISTS (SELECT FROM mainstay_pool.verifier(''))";
 
 }  // namespace
 
-CommitCheck::CommitCheck(const agent::PoolSettings::Listen& listen)
-    : host_(listen.hosts.front()), port_(listen.port) {
+CommitCheck::CommitCheck(const agent::PoolSettings& settings)
+    : host_(settings.listen.hosts.front()),
+      port_(settings.listen.port),
+      sql_(settings.replicas ? kRead : kCommit) {
   if (host_ == "*" || host_ == "0.0.0.0") host_ = "127.0.0.1";
   if (host_ == "::") host_ = "::1";
 }
@@ -91,7 +94,7 @@ void CommitCheck::Run() {
     guard.unlock();
     bool expired = false;
     const absl::Status lookup = Query(kAuthDatabase, "SELECT 1", input.password, &expired);
-    const absl::Status status = Query(kCheckDatabase, kCommit, input.password, &expired);
+    const absl::Status status = Query(kCheckDatabase, sql_, input.password, &expired);
     const absl::Status login = status.ok() ? LogInIfDue(input) : status;
     guard.lock();
     if (generation != generation_) continue;

@@ -1,5 +1,5 @@
 // Takes a client's way every few seconds: logs in to PgBouncer over TCP, and commits through it.
-// That uses an open server connection, so it also tries a new login to the primary, every 15 s.
+// That uses an open server connection, so it also tries a new login to the server, every 15 s.
 // And it uses the connections on which PgBouncer looks roles up. After a failed login there, PgBouncer refuses the
 // next client however late that comes, so this had better be that client.
 //
@@ -39,7 +39,7 @@ class CommitCheck : public agent::BackgroundThread {
     uint64_t files = 0;  // RunFiles::digest: a change makes the login due
   };
 
-  explicit CommitCheck(const agent::PoolSettings::Listen& listen);
+  explicit CommitCheck(const agent::PoolSettings& settings);
 
   // Disable it during a pause: an attempt that overlaps one does not count.
   void Set(bool enabled, Input input);
@@ -55,6 +55,7 @@ class CommitCheck : public agent::BackgroundThread {
 
   std::string host_;
   const uint16_t port_;
+  const char* const sql_;  // a pool before the replicas can only read
   engine::Canceller stop_;
   MonoTime next_login_;
   uint64_t login_files_ = 0;

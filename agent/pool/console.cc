@@ -115,7 +115,7 @@ absl::StatusOr<int> Console::EndTransactionsElsewhere(const engine::HostPort& pr
     if (servers.Text(i, "database") == kAuthDatabase) ++logins;
   }
   if (stuck.empty()) return 0;
-  Log(LogLevel::kWarn, "pool", "disconnecting clients whose transactions were open on the former primary",
+  Log(LogLevel::kWarn, "pool", "disconnecting clients whose transactions were open on the former server",
       {{"clients", stuck.size()}});
   MAINSTAY_ASSIGN_OR_RETURN(const Table clients, Run("SHOW CLIENTS"));
   for (int i = 0; i < clients.size(); ++i) {

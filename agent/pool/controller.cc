@@ -25,6 +25,12 @@ constexpr Duration kLeastDrain = seconds(3);  // until load balancers send no ne
 constexpr Duration kFinishPauseWithin = seconds(5);
 constexpr size_t kMaxScrapes = 8;
 
+engine::postgres::PoolKind KindOf(const agent::PoolSettings& settings) {
+  using engine::postgres::PoolKind;
+  if (settings.replicas) return PoolKind::kReplicas;
+  return settings.session_mode ? PoolKind::kSession : PoolKind::kTransaction;
+}
+
 }  // namespace
 
 Controller::Controller(const agent::PoolSettings& settings, agent::ConfigSource source)
@@ -32,9 +38,10 @@ Controller::Controller(const agent::PoolSettings& settings, agent::ConfigSource 
       start_parameters_(StartParameters(settings)),
       settings_(settings),
       steering_(BootClock().Now()),
+      replica_steering_(settings.name, BootClock().Now()),
       console_(settings),
       watchdog_(settings),
-      check_(std::make_shared<CommitCheck>(settings.listen)),
+      check_(std::make_shared<CommitCheck>(settings)),
       turned_at_(BootClock().Now()) {}
 
 bool Controller::Alive() {
@@ -72,14 +79,18 @@ void Controller::ReadSettings() {
   absl::StatusOr<agent::PoolSettings> next = agent::LoadPool(source_);
   settings_status_ = next.status();
   if (!next.ok()) return;
-  if (next->name != settings_.name || next->run_dir != settings_.run_dir || next->listen != settings_.listen)
-    settings_status_ =
-        absl::FailedPreconditionError("name, run_dir or listen has changed: restart it and PgBouncer");
+  if (next->name != settings_.name || next->run_dir != settings_.run_dir ||
+      next->listen != settings_.listen || KindOf(*next) != KindOf(settings_) ||
+      next->session_mode != settings_.session_mode)
+    settings_status_ = absl::FailedPreconditionError(
+        "name, run_dir, mode, target or listen has changed: restart it and PgBouncer");
   if (StartParameters(*next) != start_parameters_)
     settings_status_ =
         absl::FailedPreconditionError("PgBouncer reads a changed parameter only at its start: restart both");
   next->name = settings_.name;
   next->run_dir = settings_.run_dir;
+  next->session_mode = settings_.session_mode;
+  next->replicas = settings_.replicas;
   next->listen = settings_.listen;
   next->log.format = settings_.log.format;
   settings_ = *std::move(next);
@@ -129,21 +140,25 @@ absl::Status Controller::PausePgBouncer(bool gently, const char* why) {
   return absl::OkStatus();
 }
 
-absl::Status Controller::PointAt(const Server& primary) {
-  if (!applied_ || applied_->member != primary.member || applied_->epoch != primary.epoch) {
-    if (applied_) MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(false, "another member is the primary"));
-    MAINSTAY_ASSIGN_OR_RETURN(stuck_logins_, console_.EndTransactionsElsewhere(primary.endpoint));
+absl::Status Controller::PointAt(const Server& server, bool former_answers) {
+  if (applied_ && former_answers) {
+    MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(true, "another member is to serve the reads"));
+  } else if (!applied_ || applied_->member != server.member || applied_->epoch != server.epoch) {
+    if (applied_)
+      MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(
+          false, settings_.replicas ? "its server does not answer" : "another member is the primary"));
+    MAINSTAY_ASSIGN_OR_RETURN(stuck_logins_, console_.EndTransactionsElsewhere(server.endpoint));
   } else {
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(true, "the primary is reached at another address"));
   }
   MAINSTAY_RETURN_IF_ERROR(
-      WriteIfChanged(settings_.run_dir + kDatabasesFile, DatabasesIni(primary.endpoint, stuck_logins_)));
+      WriteIfChanged(settings_.run_dir + kDatabasesFile, DatabasesIni(server.endpoint, stuck_logins_)));
   MAINSTAY_RETURN_IF_ERROR(ReloadPgBouncer());
-  Log(LogLevel::kInfo, "pool", "using the primary",
-      {{"member", primary.member},
-       {"host", primary.endpoint.host},
-       {"port", primary.endpoint.port},
-       {"epoch", primary.epoch}});
+  Log(LogLevel::kInfo, "pool", server.writable ? "using the primary" : "using a standby",
+      {{"member", server.member},
+       {"host", server.endpoint.host},
+       {"port", server.endpoint.port},
+       {"epoch", server.epoch}});
   return absl::OkStatus();
 }
 
@@ -162,7 +177,7 @@ absl::Status Controller::Steer(const Decision& d, Report* report) {
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(
         !d.hold.empty(), d.hold.empty() ? "no primary answers" : "the primary is about to stop"));
   if (d.target && (!applied_ || applied_->endpoint != d.target->endpoint))
-    MAINSTAY_RETURN_IF_ERROR(PointAt(*d.target));
+    MAINSTAY_RETURN_IF_ERROR(PointAt(*d.target, d.former_answers));
   if (applied_ && d.target && applied_->defaults != d.target->defaults)
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(true, "settings of a role or database have changed"));
   if (d.target && !d.target->renewal.empty() && (!applied_ || applied_->renewal != d.target->renewal)) {
@@ -181,7 +196,8 @@ absl::Status Controller::Steer(const Decision& d, Report* report) {
 }
 
 absl::Status Controller::Observe(const Decision& d, Report* report) {
-  if (state_.paused && !d.hold.empty()) {
+  // Sessions may last for days, so they are not waited for.
+  if (state_.paused && !d.hold.empty() && !settings_.session_mode) {
     MAINSTAY_ASSIGN_OR_RETURN(const Table servers, console_.Run("SHOW SERVERS"));
     for (int i = 0; i < servers.size() && report->pids.size() < Report::kMaxPids; ++i)
       if (servers.Text(i, "state") == "active")
@@ -246,7 +262,8 @@ void Controller::Judge(const absl::Status& steered, Report* r) {
         "started without TLS): ",
         files_status_.message());
   } else if (!check.failure.ok()) {
-    r->problem = absl::StrCat("a commit through it fails: ", check.failure.message());
+    r->problem = absl::StrCat(settings_.replicas ? "a query" : "a commit",
+                              " through it fails: ", check.failure.message());
   } else {
     r->state = leave_          ? pool_state::kDraining
                : !check.passed ? pool_state::kStarting
@@ -255,7 +272,7 @@ void Controller::Judge(const absl::Status& steered, Report* r) {
     for (const absl::Status* status : {&reload_status_, &files_status_, &settings_status_})
       if (!status->ok()) r->problem = absl::StrCat("a setting is not in force: ", status->message());
     if (r->problem.empty() && !check.login.ok())
-      r->problem = absl::StrCat("it lives on old connections, since a new login to the primary fails: ",
+      r->problem = absl::StrCat("it lives on old connections, since a new login to the server fails: ",
                                 check.login.message());
     if (r->problem.empty() && !check.lookup.ok())
       r->problem = absl::StrCat("it cannot look up the roles of new clients: ", check.lookup.message());
@@ -351,8 +368,9 @@ void Controller::Run() {
     if (const Duration turn = now - std::exchange(last, now); state_.paused) state_.paused_for += turn;
     std::vector<Server> servers;
     for (const auto& [address, watcher] : watchers_) servers.push_back(watcher->Get());
-    const Decision decision = steering_.Decide(servers, now);
-    Report report{.name = settings_.name, .tls_required = settings_.tls.required};
+    const Decision decision =
+        settings_.replicas ? replica_steering_.Decide(servers, now) : steering_.Decide(servers, now);
+    Report report{.name = settings_.name, .tls_required = settings_.tls.required, .kind = KindOf(settings_)};
     absl::Status steered = Steer(decision, &report);
     if (const absl::Status hung = watchdog_.Step(console_.open(), BootClock().Now()); !hung.ok())
       steered = absl::UnavailableError(

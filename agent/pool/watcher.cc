@@ -29,7 +29,8 @@ constexpr char kPoll[] =
     "('{search_path,default_transaction_read_only,timezone,datestyle,"
     "intervalstyle,client_encoding,standard_conforming_strings}')),"
     " (SELECT min(application_name) FROM pg_stat_get_activity(NULL) a WHERE starts_with(application_name, $2)"
-    " AND (SELECT rolsuper FROM pg_roles WHERE oid = a.usesysid))";
+    " AND (SELECT rolsuper FROM pg_roles WHERE oid = a.usesysid)),"
+    " (SELECT pid FROM pg_stat_wal_receiver)";
 
 Server::Link LinkAfter(const absl::Status& status) {
   if (status.ok()) return Server::Link::kAnswers;
@@ -87,6 +88,9 @@ absl::Status Watcher::Poll(const Input& input, Server* server) {
   server->hold = rows.text(0, 4);
   server->defaults = rows.number(0, 5);
   server->renewal = rows.text(0, 6);
+  // One that cannot stream is started again every few seconds, and ends at once.
+  const int64_t receiver = rows.number(0, 7);
+  server->streams = std::exchange(server->receiver, receiver) == receiver && receiver != 0;
   return absl::OkStatus();
 }
 

@@ -38,7 +38,8 @@ engine::postgres::Settings PostgresSettings(const Config& config) {
   s.hba = p.hba;
   s.slot_wal_cap_bytes = p.slot_wal_cap_bytes;
   s.pool_password_file = p.pool_password_file;
-  s.pools = p.pools;
+  s.pools = {p.pools, p.session_pools, p.replica_pools};
+  s.pool_hold = p.pool_hold;
   s.clone_rate_bytes = p.clone_rate_bytes;
   s.start_timeout = p.start_timeout;
   s.stop_timeout = p.stop_timeout;

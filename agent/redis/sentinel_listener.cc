@@ -71,7 +71,8 @@ sentinel::View ToSentinelView(const rpc::StatusView& status, uint16_t port, Dura
     const sentinel::Address server{address->host,
                                    static_cast<uint16_t>(told > UINT16_MAX ? 0 : std::max(told, 0))};
     if (leads && server.port != 0) view.primary = server;
-    if (!self) view.peers.push_back({sentinel::IdOf(status.cluster, m.name), {address->host, port}, heard});
+    const sentinel::Address peer{address->host, m.sentinel_port != 0 ? m.sentinel_port : port};
+    if (!self) view.peers.push_back({sentinel::IdOf(status.cluster, m.name), peer, heard});
     const bool standby_leader = m.role == election::Role::kStandbyLeader;
     if (m.role == election::Role::kPrimary || (m.name == status.leader && !standby_leader)) continue;
     const bool runs = heard && m.state == election::DbState::kRunning;

@@ -30,7 +30,7 @@
 
 namespace mainstay::agent {
 
-// `port` is the Sentinel port number, which is the same on all members.
+// `port` is this member's Sentinel port, and is assumed for members that report none.
 // With `tls_distance`, the servers have their ports for TLS. A member that reports none, as older versions do, is
 // taken to have it as far from its plain port as this member.
 sentinel::View ToSentinelView(const rpc::StatusView& status, uint16_t port, Duration suspicion, MonoTime now,

@@ -1,6 +1,7 @@
 #include "agent/runtime/pool_labels.h"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <vector>
 
@@ -18,6 +19,8 @@ namespace {
 
 constexpr Duration kPoolPollInterval = std::chrono::milliseconds(250);
 constexpr Duration kPoolLabelTimeout = std::chrono::seconds(2);
+constexpr std::array kPoolPodInfixes = {"-pool-", "-pool-session-", "-pool-ro-"};
+using PoolCounts = std::array<uint32_t, kPoolPodInfixes.size()>;
 
 }  // namespace
 
@@ -69,23 +72,27 @@ class PoolLabels::Thread final : public BackgroundThread {
   Thread(std::unique_ptr<kube::Client> client, std::string cluster, std::function<PoolHealths()> connected)
       : client_(std::move(client)), cluster_(std::move(cluster)), connected_(std::move(connected)) {}
 
-  void SetCount(uint32_t count) {
-    count_ = count;
+  void SetCounts(const PoolCounts& counts) {
+    std::ranges::copy(counts, counts_.begin());
     Wake();
   }
 
  private:
   void Run() override {
     KubePodApi api(client_.get(), {.ns = client_->config().ns, .role_label = "mainstay.io/serving"});
-    PoolLabeler labeler(&api);
+    std::vector<PoolLabeler> labelers(counts_.size(), PoolLabeler(&api));
     LogLimiter limiter(std::chrono::minutes(1));
     Backoff backoff(kPoolPollInterval, std::chrono::seconds(5));
     for (Duration delay = kPoolPollInterval; Pause(delay);) {
       const MonoTime now = BootClock().Now();
-      const absl::Status status = labeler.Step(Pods(), now);
+      const PoolHealths connected = connected_();
+      absl::Status status;
+      for (size_t kind = 0; kind < labelers.size(); ++kind)
+        status.Update(labelers[kind].Step(Pods(kind, connected), now));
       if (status.ok()) {
         backoff.Reset();
-        delay = count_ > 0 ? kPoolPollInterval : Duration(std::chrono::hours(24));
+        const bool any = std::ranges::any_of(counts_, [](const auto& count) { return count > 0; });
+        delay = any ? kPoolPollInterval : Duration(std::chrono::hours(24));
         continue;
       }
       delay = backoff.NextDelay();
@@ -97,11 +104,11 @@ class PoolLabels::Thread final : public BackgroundThread {
   }
   void Interrupt() override { client_->Interrupt(); }
 
-  PoolHealths Pods() const {
-    PoolHealths connected = connected_(), pods;
-    for (uint32_t i = 0; i < count_; ++i) {
-      const std::string name = absl::StrCat(cluster_, "-pool-", i);
-      pods[name] = connected.contains(name) ? connected[name] : PoolHealth::kAbsent;
+  PoolHealths Pods(size_t kind, const PoolHealths& connected) const {
+    PoolHealths pods;
+    for (uint32_t i = 0; i < counts_[kind]; ++i) {
+      const std::string name = absl::StrCat(cluster_, kPoolPodInfixes[kind], i);
+      pods[name] = connected.contains(name) ? connected.at(name) : PoolHealth::kAbsent;
     }
     return pods;
   }
@@ -109,7 +116,7 @@ class PoolLabels::Thread final : public BackgroundThread {
   const std::unique_ptr<kube::Client> client_;
   const std::string cluster_;
   const std::function<PoolHealths()> connected_;
-  std::atomic<uint32_t> count_{0};
+  std::array<std::atomic<uint32_t>, kPoolPodInfixes.size()> counts_{};
 };
 
 void PoolLabels::Configure(const Config& config) {
@@ -124,7 +131,8 @@ void PoolLabels::Configure(const Config& config) {
     thread_ = std::make_shared<Thread>(*std::move(client), config.cluster, connected_);
     BackgroundThread::Start(thread_, "pool-labels", /*nice=*/0);
   }
-  thread_->SetCount(has_pool ? config.postgresql.pools : 0);
+  const PostgresqlConfig& p = config.postgresql;
+  thread_->SetCounts(has_pool ? PoolCounts{p.pools, p.session_pools, p.replica_pools} : PoolCounts{});
 }
 
 bool PoolLabels::Stop(Duration timeout) { return thread_ == nullptr || thread_->Stop(timeout); }

@@ -1,6 +1,7 @@
 // Keeps dead pods of the connection pool out of its Service. No probe reports a pod whose node is dead, and
 // Kubernetes notices only after 40 s or more. The primary hears from each pool several times a second, so its
 // agent sets the label mainstay.io/serving of the pods CLUSTER-pool-N, which the Service selects.
+// The same holds for CLUSTER-pool-session-N and CLUSTER-pool-ro-N, which have Services of their own.
 //
 // A pod begins with "true", and loses it only while another pod that serves has it. This has a thread and a
 // client of its own, so that it cannot delay the role's label; both exist only once a pool is configured.

@@ -7,6 +7,7 @@
 #include "agent/sidecar/sidecar.h"
 #include "lib/base/log.h"
 #include "lib/engine/fake/fake_engine.h"
+#include "lib/engine/host_port.h"
 #include "lib/shim/client.h"
 
 #ifndef MAINSTAY_VERSION
@@ -84,6 +85,7 @@ DriverOptions BuildDriverOptions(const Config& config, const EngineBuilder& buil
   o.engine_name = std::string(config.engine->name);
   o.upgrade_by_itself = config.upgrade_by_itself;
   o.restore_cluster = config.restore.cluster;
+  o.sentinel_port = engine::ParseHostPort(config.redis.sentinel_listen).value_or(engine::HostPort()).port;
   o.version = MAINSTAY_VERSION;
   o.node = config.node;
   o.zone = config.zone;

@@ -129,6 +129,18 @@ pool:
   # -- Labels beside podLabels, and annotations instead of podAnnotations.
   podLabels: {}
   podAnnotations: {}
+  # -- Before a planned stop, how long new transactions are held while the open ones end: 1s to 15s. Set it above your longest usual transaction.
+  hold: 1s
+  # -- Service <cluster>-pool-session: PgBouncer in session mode, for migrations, LISTEN and cursors. A switchover disconnects its clients.
+  # It needs no pool.enabled, and has its own instances, size, maxClients, parameters and service, with the defaults above. It shares the other
+  # values, but may have its own resources, nodeSelector, tolerations, affinity, podLabels and podAnnotations.
+  session:
+    enabled: false
+  # -- Service <cluster>-pool-ro: PgBouncer before the standbys, or before the primary while none streams. It has the same values as `session`.
+  replicas:
+    enabled: false
+    # -- transaction or session.
+    mode: transaction
 
 backup:
   # -- Where WAL and base backups go: s3://BUCKET/PREFIX?region=REGION, azure://ACCOUNT/CONTAINER/PREFIX, gs://BUCKET/PREFIX or

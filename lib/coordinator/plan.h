@@ -51,6 +51,7 @@ struct PlanRequest {
   std::vector<std::string> members;  // for verbs that act on members; empty: all (kRestart, kReload)
   bool accept_loss = false;
   bool source_stopped = false;  // of kPromote
+  bool force = false;           // of kSwitchover
   bool pending_only = false;
   bool in_place = false;
   int64_t at_unix_ms = 0;     // of kSwitchover: not before; 0: now

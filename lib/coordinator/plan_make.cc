@@ -316,6 +316,7 @@ absl::StatusOr<v1::Plan> MakePlan(const PlanRequest& ask, const ClusterState& cl
   plan.set_target(ask.target);
   plan.set_accept_loss(ask.accept_loss);
   plan.set_source_stopped(ask.source_stopped);
+  plan.set_force(ask.force);
   plan.set_leader(cluster.leader_name());
   plan.set_epoch(cluster.epoch);
   *plan.mutable_created() = google::protobuf::util::TimeUtil::MillisecondsToTimestamp(unix_ms);

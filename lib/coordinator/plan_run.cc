@@ -190,6 +190,7 @@ AgentRequest PlanRun::RequestFor(const v1::Step& step, const Member& member) con
   q.command.target = plan_.verb() == step.verb() ? plan_.target() : "";
   q.command.accept_loss = plan_.accept_loss();
   q.command.source_stopped = plan_.source_stopped();
+  q.command.force = plan_.force();
   q.command.actor = plan_.actor();
   q.command.reason = Cut(absl::StrCat(plan_.verb(), " by the coordinator for ", plan_.actor(),
                                       plan_.reason().empty() ? "" : ": ", plan_.reason()),

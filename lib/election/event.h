@@ -249,6 +249,7 @@ struct PeerReport {
   Majors programs;
   bool fenced = false;                   // it freezes when asked, but will not stream
   std::optional<StorageReport> storage;  // added by the driver; absent: an older agent
+  uint16_t sentinel_port = 0;            // likewise; 0: none, or an older agent
 };
 // One attempt to connect to the node of NodeToProbe() has ended. Answers need only be told after a miss.
 struct NodeProbed {
@@ -329,8 +330,9 @@ struct AdminAsked {
   Name target;
   bool force = false;  // kFailover, kPromote, kDemote, kUndoUpgrade: accept the loss of acknowledged writes
   Durability durability = Durability::kGuarded;
-  bool source_stopped = false;  // kPromote: the administrator vouches that the source stays down
-  bool dry_run = false;         // kPromote, kDemote: only say whether it would be refused
+  bool source_stopped = false;     // kPromote: the administrator vouches that the source stays down
+  bool dry_run = false;            // kPromote, kDemote: only say whether it would be refused
+  bool ends_transactions = false;  // kSwitchover: go on although the engine says that clients would fail
 };
 // This member's tags changed (reload).
 struct TagsChanged {

@@ -39,6 +39,9 @@ std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
     if (e.target == s.view->upgrade.held)
       return e.target + " keeps the data from before the upgrade; see `mainstay upgrade --help`";
   }
+  // Without persistence, the engine's refusal protects acknowledged writes.
+  if (e.ends_transactions && c.set().volatile_data)
+    return "--force is for the connection pools of PostgreSQL; leave it out";
   if (e.kind == AdminKind::kRestore && !c.set().database) return "only a database can be restored in place";
   if (e.kind == AdminKind::kRestore && s.view->site.following)
     return "this cluster follows a source: restore there, or promote this one first";

@@ -101,12 +101,12 @@ bool DurabilityRecorded(const State& s) {
   return AdminIs(s, AdminKind::kSetDurability) && Present(s) && s.view->durability_asked == Asked(s);
 }
 
-// A switchover whose primary is still shutting down, as on a slow volume, has not failed. That stop has its own limit.
+// A switchover whose primary still waits for its pools, or shuts down on a slow volume, has not failed. Those steps
+// have their own limits.
 bool AdminLate(const Context& c) {
   const State& s = c.s;
   if (!s.admin.has_value() || c.now < s.admin->deadline) return false;
-  return !AdminIs(s, AdminKind::kSwitchover) || !s.admin->handed_over || s.phase != Phase::kHandover ||
-         s.handover->step != Handover::Step::kStop;
+  return !AdminIs(s, AdminKind::kSwitchover) || s.phase != Phase::kHandover;
 }
 
 void ActAdminLate(Context& c) {

@@ -143,8 +143,9 @@ void ActHandover(Context& c) {
 }
 
 bool HandoverRefused(const Context& c) {
+  const bool forced = AdminIs(c.s, AdminKind::kSwitchover) && c.s.admin->ends_transactions;
   return c.s.handover->step == Handover::Step::kCheckpoint && EngineIdle(c.s) &&
-         !c.s.handover->problem.empty() && !MustStepDown(c.s);
+         !c.s.handover->problem.empty() && !MustStepDown(c.s) && !forced;
 }
 
 void ActHandoverRefused(Context& c) {
@@ -152,7 +153,10 @@ void ActHandoverRefused(Context& c) {
   c.s.restore.reset();  // or the next switchover would go on with it
   c.s.next_site.reset();
   SetPhase(c, Phase::kPrimary);
-  FinishAdminRequest(c, AdminStatus::kRefused, c.facts + ". " + c.set().self.name + " stays the primary");
+  const bool may_force = AdminIs(c.s, AdminKind::kSwitchover) && !c.s.admin->undoes && !c.set().volatile_data;
+  FinishAdminRequest(c, AdminStatus::kRefused,
+                     c.facts + ". " + c.set().self.name + " stays the primary" +
+                         (may_force ? "; `mainstay switchover --force` goes on regardless" : ""));
 }
 
 bool HandoverStop(const Context& c) {

@@ -256,7 +256,7 @@ MAINSTAY_PROBLEM(kRollbackUnchecked, "source.rollback-unchecked", kOther, kWarni
     "It cannot be checked whether the source streams from this primary",
     "See the server's log.")
 MAINSTAY_PROBLEM(kPoolMissing, "pool.missing", kOther, kWarning, kOfRun,
-    "Fewer connection pools report to the primary than `postgresql.pools` expects",
+    "Fewer connection pools report to the primary than `postgresql.pools`, `session_pools` or `replica_pools` expects",
     "Start `mainstay pool`, or see in its log why it cannot log in.")
 MAINSTAY_PROBLEM(kPoolFailing, "pool.failing", kOther, kWarning, kOfRun,
     "A connection pool is silent, cannot commit through its PgBouncer, keeps refusing clients, or cannot apply its settings",

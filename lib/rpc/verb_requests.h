@@ -32,6 +32,7 @@ Request ToAgentRequest(const AdminCommand& in, const v1::RequestMeta& meta) {
   if constexpr (requires { out.target(); }) out.set_target(in.target);
   if constexpr (requires { out.accept_loss(); }) out.set_accept_loss(in.accept_loss);
   if constexpr (requires { out.source_stopped(); }) out.set_source_stopped(in.source_stopped);
+  if constexpr (requires { out.force(); }) out.set_force(in.force);
   if constexpr (requires { out.dry_run(); }) out.set_dry_run(in.dry_run);
   if constexpr (requires { out.durability(); }) out.set_durability(ToProto(in.durability));
   if constexpr (requires { out.task(); }) out.set_task(ToProto(in.task));
@@ -57,6 +58,7 @@ absl::StatusOr<AdminCommand> FromAgentRequest(AdminVerb verb, const Request& in)
   if constexpr (requires { in.target(); }) out.target = in.target();
   if constexpr (requires { in.accept_loss(); }) out.accept_loss = in.accept_loss();
   if constexpr (requires { in.source_stopped(); }) out.source_stopped = in.source_stopped();
+  if constexpr (requires { in.force(); }) out.force = in.force();
   if constexpr (requires { in.dry_run(); }) out.dry_run = in.dry_run();
   if constexpr (requires { in.durability(); }) {
     MAINSTAY_ASSIGN_OR_RETURN(out.durability, FromProto(in.durability()));
@@ -96,6 +98,7 @@ Request ToCoordinatorRequest(const v1::ClusterRef& cluster, const coordinator::P
   }
   if constexpr (requires { out.accept_loss(); }) out.set_accept_loss(in.accept_loss);
   if constexpr (requires { out.source_stopped(); }) out.set_source_stopped(in.source_stopped);
+  if constexpr (requires { out.force(); }) out.set_force(in.force);
   if constexpr (requires { out.pending_only(); }) out.set_pending_only(in.pending_only);
   if constexpr (requires { out.in_place(); }) out.set_in_place(in.in_place);
   if constexpr (requires { out.at(); }) {
@@ -120,6 +123,7 @@ coordinator::PlanRequest FromCoordinatorRequest(AdminVerb verb, const Request& i
   }
   if constexpr (requires { in.accept_loss(); }) out.accept_loss = in.accept_loss();
   if constexpr (requires { in.source_stopped(); }) out.source_stopped = in.source_stopped();
+  if constexpr (requires { in.force(); }) out.force = in.force();
   if constexpr (requires { in.pending_only(); }) out.pending_only = in.pending_only();
   if constexpr (requires { in.in_place(); }) out.in_place = in.in_place();
   if constexpr (requires { in.at(); }) {

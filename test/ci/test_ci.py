@@ -145,9 +145,9 @@ class Downloads(Scratch):
     def test_suites_that_need_the_same_driver_fetch_it_once_and_a_failure_is_not_kept(self):
         commands = [["sh", "-c", "echo >> ../tries; sleep 0.3; test -e ../online && touch driver"]]
         with mock.patch.object(client_libraries, "CACHE", self.folder), ThreadPoolExecutor(2) as pool:
-            self.assertRaises(subprocess.CalledProcessError, client_libraries._made, commands)
+            self.assertRaises(subprocess.CalledProcessError, client_libraries.made, commands)
             (self.folder / "online").touch()
-            self.assertEqual([os.listdir(home) for home in pool.map(client_libraries._made, [commands] * 2)], [["driver"]] * 2)
+            self.assertEqual([os.listdir(home) for home in pool.map(client_libraries.made, [commands] * 2)], [["driver"]] * 2)
         self.assertEqual((self.folder / "tries").read_text(), "\n" * 2)
 
 

@@ -364,11 +364,23 @@ class Poolers(Case):
         for spec in ("{enableConnectionPooler: true}", "{connectionPooler: {}}"):
             self.holds(convert(manifest("zalando", spec)), {"pool/instances": 2, "pool/size": 15})
 
+    def test_session_mode_and_replicas(self):
+        def changed(old, new):
+            return convert(SAMPLES["poolers"].read_text().replace(old, new))
+        converted = changed("    poolMode: transaction\n", "")  # CloudNativePG's default
+        self.holds(converted, {"orders/pool/session/enabled": True, "orders/pool/session/size": 10, "orders/pool/session/service/name": "orders-bouncer"})
+        self.assertNotIn("enabled", converted.at("orders/pool"))
+        self.holds(changed("type: rw", "type: ro"), {"orders/pool/replicas/mode": "transaction", "orders/pool/replicas/instances": 3})
+        self.holds(changed("  connectionPooler:\n    numberOfInstances: 3\n    mode: transaction",
+                           "  enableReplicaConnectionPooler: true\n  connectionPooler:\n    numberOfInstances: 3\n    mode: session"),
+                   {"shop/pool/session/instances": 3, "shop/pool/replicas/instances": 3, "shop/pool/replicas/mode": "session",
+                    "shop/pool/replicas/service/name": "shop-pooler-repl"})
+
     def test_none_that_would_change_what_clients_get(self):
-        for name, old, new, words in (("shop", " mode: transaction", " mode: session", "only transaction mode"),
+        for name, old, new, words in (("shop", " mode: transaction", " mode: statement", "transaction or session mode"),
                                       ("shop", "  connectionPooler:", "  enableConnectionPooler: false\n  connectionPooler:", "has no pooler"),
                                       ("shop", "  connectionPooler:", "  patroni: {pg_hba: [host all all 10.0.0.0/8 md5]}\n  connectionPooler:", "rules on addresses"),
-                                      ("orders", "poolMode: transaction", "paused: false", "only transaction mode"), ("orders", "type: rw", "type: ro", "only to the primary"),
+                                      ("orders", "type: rw", "type: r", "or to the replicas"),
                                       ("orders", 'server_login_retry: "5"', "client_tls_sslmode: require", "rules of its own")):
             converted = convert(SAMPLES["poolers"].read_text().replace(old, new))
             self.assertNotIn("pool", converted.at(name))

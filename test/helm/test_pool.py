@@ -19,8 +19,8 @@ def template(objects, name="pg-pool", kind="StatefulSet"):
     return find(objects, kind, name)["spec"]["template"]
 
 
-def settings(objects):
-    return yaml.safe_load(find(objects, "ConfigMap", "pg-pool")["data"]["pool.yaml"])
+def settings(objects, name="pg-pool"):
+    return yaml.safe_load(find(objects, "ConfigMap", name)["data"]["pool.yaml"])
 
 
 class Rendered(Case):
@@ -54,6 +54,29 @@ class Rendered(Case):
                 own.append((o["kind"], o["metadata"]["name"]))
         self.assertCountEqual(own, [(kind, "pg-pool") for kind in ("StatefulSet", "Service", "PodDisruptionBudget", "NetworkPolicy", "PodMonitor")])
         self.assertNotIn("https", str(find(objects, "PodMonitor", "pg-pool")))
+
+    def test_each_kind_has_pods_and_a_service_of_its_own(self):
+        before = self.render({"pool.size": 5, "pool.nodeSelector.for": "pools"})
+        objects = self.render({"pool.size": 5, "pool.nodeSelector.for": "pools", "pool.session.enabled": True, "pool.session.instances": 3, "pool.replicas.enabled": True,
+                               "pool.replicas.mode": "session", "pool.replicas.nodeSelector.disk": "none", "pool.hold": "6s"})
+        self.assertEqual([template(objects), template(objects, "pg"), settings(objects)], [template(before), template(before, "pg"), settings(before)])
+        self.assertLessEqual({"pools": 2, "session_pools": 3, "replica_pools": 2, "pool_hold": "6s"}.items(), config_of(objects)["postgresql"].items())
+        names = ("pg-pool", "pg-pool-session", "pg-pool-ro")
+        self.assertEqual([(s.get("mode"), s.get("target"), s["size"]) for s in (settings(objects, name) for name in names)],
+                         [(None, None, 5), ("session", "primary", 20), ("session", "replicas", 20)])
+        self.assertEqual([template(objects, name)["spec"]["nodeSelector"] for name in names], [{"for": "pools"}, {"for": "pools"}, {"disk": "none"}])
+        for name in names:
+            selector = find(objects, "Service", name)["spec"]["selector"].items()
+            self.assertEqual([other for other in (*names, "pg") if selector <= template(objects, other)["metadata"]["labels"].items()], [name])
+            self.assertIn(f"'{name}-1'", str(find(objects, "Role", "pg")))
+            self.assertIn(str(find(objects, "StatefulSet", name)["spec"]["selector"]["matchLabels"]), str(find(objects, "NetworkPolicy", "pg")))
+
+    def test_a_session_pool_alone(self):
+        objects = self.render({"pool.enabled": False, "pool.session.enabled": True})
+        self.assertCountEqual([o["metadata"]["name"] for o in objects if o["kind"] == "StatefulSet"], ["pg", "pg-pool-session"])
+        self.assertLessEqual({"pools": 0, "session_pools": 2}.items(), config_of(objects)["postgresql"].items())
+        self.assertIn("pg-pool-password", str(template(objects, "pg-pool-session")))
+        self.assertIn("another Service", self.helm.refusal(*sets({**ON, "pool.session.enabled": True, "pool.session.service.name": "pg-pool"})))
 
     def test_it_has_no_token_and_only_its_own_password(self):
         for given, secret, others in (({}, "pg-pool-password", {"pg-pool-ca"}), ({"pool.existingSecret": "own", "tls.enabled": False}, "own", set())):
@@ -113,7 +136,7 @@ class Rendered(Case):
 
     def test_refusals(self):
         for key, value, words in (("postgresql.hba[0]", "host all all 10.0.0.0/8 reject", "address 10.0.0.0/8"), ("pool.placement", "node", "since Kubernetes 1.34"),
-                                  ("postgresql.hba[0]", "hostnossl all all all reject", "tls.required=true"), ("pool.parameters.pool_mode", "session", "always transaction"),
+                                  ("postgresql.hba[0]", "hostnossl all all all reject", "tls.required=true"), ("pool.parameters.pool_mode", "session", "pool.session.enabled"),
                                   ("postgresql.databases.a.owner", "mainstay_pool", "the pool's own"), ("pool.service.name", "pg-ro", "another Service"),
                                   ("pool.image.tag", "v1.25.2-p0", "1.26.1 or newer"), ("mainstay.image.tag", "0.2.0", "newer agent"), ("pool.size", 0, "size")):
             self.assertIn(words, self.helm.refusal("--kube-version", "1.33.0", *sets({**ON, key: value})))
@@ -132,13 +155,15 @@ class Rendered(Case):
 
 class Installed(Live):
     def test_the_users_keys_come_and_go_and_the_password_stays(self):
-        more = {**ON, "postgresql.users.app.secretKeys.URL": r"\{poolUri}", "postgresql.users.dba.options[0]": "superuser"}
+        more = {**ON, "postgresql.users.app.secretKeys.URL": r"\{poolUri}", "postgresql.users.dba.options[0]": "superuser",
+                "pool.session.enabled": True, "pool.replicas.enabled": True}
         self.sync(CHART, *values(CHART))
         before = self.data()
         self.sync(CHART, *values(CHART, more))
         data = self.data()
         app = data["pg-user-app"]
         self.assertEqual([app["poolUri"], app["URL"]], [before["pg-user-app"]["uri"].replace("@pg.", "@pg-pool.")] * 2)
+        self.assertEqual([app["sessionPoolUri"], app["replicaPoolUri"]], [app["poolUri"].replace("@pg-pool.", f"@pg-pool-{kind}.") for kind in ("session", "ro")])
         self.assertNotIn("poolUri", data["pg-user-dba"])
         self.assertEqual(data["pg-pool-ca"]["ca.crt"], before["pg-user-app"]["ca.crt"])
         self.sync(CHART, *values(CHART))

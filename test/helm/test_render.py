@@ -2,6 +2,7 @@
 """What the charts render: rights by name, the token in one container, restricted contexts, resources, no secrets in environments,
 refusals that name the value. No API server."""
 import base64
+import functools
 import glob
 import json
 import os
@@ -422,7 +423,8 @@ class Charts(Case):
             for key, value in values.items():
                 self.assertIn(key, schema.get("properties", {}), f"{where}: no {key} in the schema")
                 below = schema["properties"][key]
-                below = top["definitions"][below["$ref"].rsplit("/", 1)[1]] if "$ref" in below else below
+                while "$ref" in below:
+                    below = functools.reduce(dict.__getitem__, below["$ref"].split("/")[1:], top)
                 if isinstance(value, dict) and "properties" in below:
                     walk(value, below, top, f"{where}.{key}")
         for chart in (CHART, REDIS, LIBRARY, COORDINATOR):

@@ -9,12 +9,13 @@ import unittest
 import caches
 
 CACHE = pathlib.Path(os.environ.get("MAINSTAY_CACHE") or os.path.expanduser("~/.cache/mainstay"), "drivers")
+NPM_INSTALL = ["npm", "install", "--silent", "--no-audit", "--ignore-scripts"]
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>mainstay</groupId><artifactId>clients</artifactId><version>1</version><dependencies>{}</dependencies></project>
 """
 
 
-def _made(commands, files=()):
+def made(commands, files=()):
     """A folder with these (name, text), in which the commands have run."""
     home = CACHE / hashlib.sha256(repr((commands, files)).encode()).hexdigest()[:16]
     for program, *_ in commands:
@@ -33,24 +34,24 @@ def _made(commands, files=()):
 
 # Each returns the command that runs the file `source` with these packages.
 def python(source, *packages):
-    home = _made([["/usr/bin/python3", "-m", "venv", "."], ["bin/python", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *packages]])
+    home = made([["/usr/bin/python3", "-m", "venv", "."], ["bin/python", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *packages]])
     return [f"{home}/bin/python", "-I", str(source)]
 
 
 def node(source, *packages):
-    home = _made([["npm", "install", "--silent", "--no-audit", "--ignore-scripts", *packages]], [("package.json", "{}")])
+    home = made([[*NPM_INSTALL, *packages]], [("package.json", "{}")])
     return ["env", f"NODE_PATH={home}/node_modules", "node", str(source)]
 
 
-def java(source, *packages):
-    """Packages are GROUP:ARTIFACT:VERSION."""
+def java(source, *packages, beside=()):
+    """Packages are GROUP:ARTIFACT:VERSION. `beside` are further source files."""
     source = pathlib.Path(source)
     wanted = "".join("<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>".format(*p.split(":")) for p in packages)
-    jars = _made([["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=."]], [("pom.xml", POM.format(wanted))])
-    home = _made([["javac", "-cp", f"{jars}/*", source.name]], [(source.name, source.read_text())])
+    jars = made([["mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=."]], [("pom.xml", POM.format(wanted))])
+    home = made([["javac", "-cp", f"{jars}/*", source.name, *(path.name for path in beside)]], [(path.name, path.read_text()) for path in (source, *beside)])
     return ["java", "-XX:TieredStopAtLevel=1", "-Xmx128m", "-cp", f"{home}:{jars}/*", source.stem]
 
 
 def go(source, *packages):
-    home = _made([["go", "mod", "init", "client"], ["go", "get", *packages], ["go", "build", "-buildvcs=false"]], [("main.go", pathlib.Path(source).read_text())])
+    home = made([["go", "mod", "init", "client"], ["go", "get", *packages], ["go", "build", "-buildvcs=false"]], [("main.go", pathlib.Path(source).read_text())])
     return [f"{home}/client"]

@@ -99,7 +99,7 @@ class InNetwork:
         os.mkdir(self.gate, 0o700)
         c.own(self.gate)
         os.symlink(c.lock_dir, os.path.join(self.gate, "lock"))
-        secret = Secret(os.path.join(self.home, "tls"), c.own)
+        self.secret = secret = Secret(os.path.join(self.home, "tls"), c.own)
         secret.write(c.authority.issue(secret.folder, self.name, NAME))
         self.overrides = {"tls": secret.config(), "listen/admin": "unix:" + os.path.join(self.run_dir, "agent.sock"),
                           "election/path": os.path.join(self.gate, "lock"), "advertise/database": f"{self.address}:{self.pg_port}"}

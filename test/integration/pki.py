@@ -87,5 +87,9 @@ class Secret:
             if not os.path.islink(self.path(name)):
                 os.symlink(os.path.join("..data", name), self.path(name))
 
+    def is_served(self, port, request=b""):
+        with open(self.path("tls.crt"), encoding="utf-8") as f:
+            return served(port, request) == f.read()
+
     def config(self):
         return {"ca": self.path("ca.crt"), "cert": self.path("tls.crt"), "key": self.path("tls.key")}

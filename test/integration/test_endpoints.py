@@ -333,7 +333,7 @@ class Endpoints(ClusterCase):
             p.kill_all()
             self.c.wait_primary(BOUND, other_than=p)
             self.assertTrue(load.wait_acked(after_ns=since + 2_000_000_000, count=20, timeout=BOUND), self.c.describe())
-            say(f"haproxy: outage of writes {load.outage(since)[0]:.2f} s (its checks: every 3 s, 3 to fall)")
+            say(f"haproxy: outage of writes {load.outage(since)[0]:.2f} s")
             p.start()
             self.c.wait_ready(BOUND)
             self.c.wait("reads at a standby", lambda: self.reads(p.dsn().replace(f"port={p.pg_port}", f"port={read_port}")) is True, BOUND)

@@ -60,7 +60,7 @@ std::string MainIni(const agent::PoolSettings& s) {
       {"unix_socket_dir", s.run_dir},
       {"unix_socket_mode", "0700"},
       {"logfile", s.run_dir + kLogFile},
-      {"pool_mode", "transaction"},
+      {"pool_mode", s.session_mode ? "session" : "transaction"},
       {"default_pool_size", absl::StrCat(s.size)},
       {"max_client_conn", absl::StrCat(s.max_clients)},
       {"auth_type", "scram-sha-256"},

@@ -5,11 +5,21 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "lib/base/strings.h"
 #include "lib/election/record.h"
 #include "lib/engine/postgres/sql/pool_protocol.h"
 
 namespace mainstay::pool {
+namespace {
+
+// Leaving a standby for dead ends its transactions, so one that reports keep busy gets more time.
+bool MayAnswer(const Server& s, MonoTime now) {
+  return s.link == Server::Link::kAnswers && now < s.silent_at + std::chrono::seconds(2);
+}
+
+}  // namespace
 
 const Server* Steering::FindPrimary(const std::vector<Server>& servers, MonoTime now) const {
   // A former primary may answer until it is fenced. But a cluster that was created again begins with epoch 1.
@@ -61,6 +71,51 @@ Decision Steering::Decide(const std::vector<Server>& servers, MonoTime now) {
   });
   out.stranded = !refused && (pause_.empty() ? outage >= kLongOutage || now - anybody_at_ >= kCutOffAfter
                                              : outage >= kLongPlannedOutage);
+  return out;
+}
+
+ReplicaSteering::ReplicaSteering(const std::string& name, MonoTime now) : primary_(now) {
+  if (!absl::SimpleAtoi(name.substr(name.find_last_not_of("0123456789") + 1), &ordinal_))
+    ordinal_ = static_cast<uint32_t>(Fnv1a64(name));
+}
+
+const Server* ReplicaSteering::ChooseStandby(const std::vector<Server>& servers, bool has_primary,
+                                             MonoTime now) {
+  std::map<std::string, const Server*> usable;  // a member may answer at two addresses
+  std::map<std::string, MonoTime> streamed_at;
+  for (const Server& s : servers) {
+    if (!MayAnswer(s, now) || s.writable) continue;
+    const auto known = streamed_at_.find(s.member);
+    // Without a primary no standby can fall behind.
+    const bool recent = known != streamed_at_.end() && (!has_primary || now < known->second + kStaleAfter);
+    if (has_primary && !s.streams && !recent) continue;
+    usable.emplace(s.member, &s);
+    if (s.streams || recent) streamed_at[s.member] = s.streams || !has_primary ? now : known->second;
+  }
+  streamed_at_ = std::move(streamed_at);
+  if (!streamed_at_.empty())
+    std::erase_if(usable, [&](const auto& entry) { return !streamed_at_.contains(entry.first); });
+  if (usable.empty()) return nullptr;
+  return std::next(usable.begin(), static_cast<ptrdiff_t>(ordinal_ % usable.size()))->second;
+}
+
+Decision ReplicaSteering::Decide(const std::vector<Server>& servers, MonoTime now) {
+  Decision out = primary_.Decide(servers, now);
+  const auto answers = [&](const std::optional<Server>& one) {
+    return one && std::ranges::any_of(servers, [&](const Server& s) {
+             return MayAnswer(s, now) && s.endpoint == one->endpoint;
+           });
+  };
+  const bool has_primary =
+      std::ranges::any_of(servers, [&](const Server& s) { return s.Answers(now) && s.writable; });
+  if (const Server* standby = ChooseStandby(servers, has_primary, now)) {
+    out = {.target = *standby, .pause = false, .hold = out.hold, .urgent = out.urgent};
+  } else if (!has_primary && used_ && !used_->writable) {
+    out.target = used_;
+    out.pause = true;
+  }
+  out.former_answers = answers(used_);
+  used_ = out.target;
   return out;
 }
 

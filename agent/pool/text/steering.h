@@ -5,10 +5,13 @@
 //   it is gone, silent or standby  pause until there is one again; query_wait_timeout bounds the clients' wait
 //   it refuses our login           serve: clients may well be admitted. After a hold, first wait for kMaxHold:
 //                                  restored data may lack our role or password until the agent has set them
+//
+// A pool before the replicas serves from one standby that streams, and follows the rows above while there is none.
 #ifndef MAINSTAY_AGENT_POOL_TEXT_STEERING_H_
 #define MAINSTAY_AGENT_POOL_TEXT_STEERING_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -31,6 +34,8 @@ struct Server {
   engine::HostPort endpoint;  // numeric
   std::string member;
   bool writable = false;
+  bool streams = false;  // it has had the same WAL receiver in two answers
+  int64_t receiver = 0;  // that one's pid
   int64_t epoch = 0;
   std::string hold;      // without kHoldPrefix; "": none
   std::string renewal;   // with kRenewalPrefix; "": none
@@ -42,9 +47,10 @@ struct Server {
 };
 
 struct Decision {
-  std::optional<Server> target;  // the primary, or the last one that was seen
+  std::optional<Server> target;  // the server to use, or the last one that was
   std::optional<bool> pause;     // absent: too early to say, so PgBouncer stays as it is
   std::string hold;              // to confirm once `pause` is carried out
+  bool former_answers = false;   // the former target may finish its transactions
   bool maybe_slow = false;       // the pause is only for a late answer
   bool urgent = false;           // a change is expected: poll fast
   bool stranded = false;         // new clients should try another pool
@@ -71,6 +77,24 @@ class Steering {
   std::string pause_;                 // the hold that asked for a pause; "": none
   MonoTime pause_began_, pause_seen_;
   MonoTime refused_since_ = MonoTime::Never();
+};
+
+class ReplicaSteering {
+ public:
+  // A standby stops streaming for a moment when the primary changes.
+  static constexpr Duration kStaleAfter = std::chrono::seconds(10);
+
+  // Pools whose names end in consecutive numbers choose different standbys.
+  ReplicaSteering(const std::string& name, MonoTime now);
+  Decision Decide(const std::vector<Server>& servers, MonoTime now);
+
+ private:
+  const Server* ChooseStandby(const std::vector<Server>& servers, bool has_primary, MonoTime now);
+
+  uint32_t ordinal_ = 0;
+  Steering primary_;
+  std::map<std::string, MonoTime> streamed_at_;  // by member
+  std::optional<Server> used_;
 };
 
 // The configured addresses, and those that the servers give for members that answer at none of them.

@@ -2,7 +2,7 @@
 Who may talk to the pods and whom they may talk to. Dict: root, port (of the database), and optionally more (list of further ports for clients), members (list
 of further ports of members for each other), storage (rules of egress to the backups' storage), drill (true: there are pods that need only that), ingress and
 egress (more rules for the members), memberRanges (ranges of ports for each other; the default policy leaves them open to all, as a sidecar may listen there),
-pool ({labels, port} of pods that stand between clients and the members).
+pools (each {labels, port} of pods that stand between clients and the members).
 Top-level values read: networkPolicy, extraContainers.
 */}}
 
@@ -43,7 +43,7 @@ spec:
       {{- with $clients }}
       from: {{ toJson . }}
       {{- end }}
-    {{- with .pool }}
+    {{- range .pools }}
     - from: [{podSelector: {matchLabels: {{ toJson .labels }}}}]
       ports: {{ include "mainstay.policy.ports" (list $.port) }}
     {{- end }}
@@ -75,7 +75,7 @@ spec:
     {{- end }}
     {{- end }}
 {{- $jobs := dict "test" (list (dict "to" $members "ports" (include "mainstay.policy.ports" $served | fromJsonArray))) }}
-{{- with .pool }}
+{{- range .pools }}
 {{- $_ := set $jobs "test" (append $jobs.test (dict "to" (list (dict "podSelector" (dict "matchLabels" .labels))) "ports" (include "mainstay.policy.ports" (list .port) | fromJsonArray))) }}
 {{- end }}
 {{- if .drill }}{{ $_ := set $jobs "drill" (concat $storage ($n.extraEgress | default list)) }}{{ end }}

@@ -153,8 +153,10 @@
   "databases" $databases
 -}}
 {{- with include "postgresql.walMount" . }}{{- $_ := set $pg "wal_dir" . -}}{{- end -}}
-{{- with include "postgresql.pool" . | fromJson -}}
-{{- $pg = merge $pg (dict "pool_password_file" "/etc/mainstay/users/mainstay_pool" "pools" (ternary (int .instances) 1 .spread)) -}}
+{{- range include "postgresql.pools" . | fromJsonArray -}}
+{{- $pg = merge (set $pg .counted (ternary (int .instances) 1 .spread)) (dict "pool_password_file" "/etc/mainstay/users/mainstay_pool") -}}
+{{- if not (hasKey $pg "pools") }}{{ $_ := set $pg "pools" 0 }}{{ end -}}
+{{- with .hold }}{{ if ne . "1s" }}{{ $_ := set $pg "pool_hold" . }}{{ end }}{{ end -}}
 {{- end -}}
 {{- $backup := dict -}}
 {{- with include "postgresql.backup" . | fromJson -}}
@@ -173,7 +175,8 @@
 {{- $names := and (not (include "mainstay.copiesSecrets" .)) (include "postgresql.tls" . | fromJson).names -}}
 {{- include "mainstay.restartConfig" (dict "root" . "engine" "postgresql" "section" "postgresql" "config" (include "postgresql.agentConfig" . | fromJson)
   "restartParameters" $parameters "more" $names
-  "reloadable" (list "hba" "users" "databases" "slot_wal_cap" "clone_rate" "start_timeout" "stop_timeout" "clone_timeout" "initdb" "pool_password_file" "pools")) -}}
+  "reloadable" (list "hba" "users" "databases" "slot_wal_cap" "clone_rate" "start_timeout" "stop_timeout" "clone_timeout" "initdb" "pool_password_file" "pools"
+    "session_pools" "replica_pools" "pool_hold")) -}}
 {{- end -}}
 
 {{- define "postgresql.fallback" -}}{{ include "mainstay.fallback" (dict "root" . "secretFiles" (include "postgresql.secretFiles" .)) }}{{- end -}}

@@ -1,52 +1,75 @@
 {{/*
-The connection pool: a stock PgBouncer with `mainstay pool` beside it. pool.yaml has its objects.
+The connection pools: each a stock PgBouncer with `mainstay pool` beside it. pool.yaml has their objects.
 
-Its pods are never restarted by an upgrade, so the ConfigMap must suit pods of any earlier revision: what depends on a pod's volumes is in its arguments.
+Their pods are never restarted by an upgrade, so the ConfigMap must suit pods of any earlier revision: what depends on a pod's volumes is in its arguments.
 They lack the label mainstay.io/cluster, by which coordinators, `kubectl mainstay` and the alerts find members.
 */}}
 
-{{/* The value `pool` with its defaults, which reused values of an older chart lack, and what follows from it; {} if it is off. JSON. */}}
-{{- define "postgresql.pool" -}}
-{{- $pool := dict -}}
-{{- if (.Values.pool | default dict).enabled -}}
-{{- $pool = merge (deepCopy .Values.pool) (dict "placement" "spread" "instances" 2 "size" 20 "maxClients" 5000 "drainSeconds" 300
+{{/* Each pool that is on: its values with their defaults, which reused values of an older chart lack, and what follows from them. JSON, a list. */}}
+{{- define "postgresql.pools" -}}
+{{- $given := .Values.pool | default dict -}}
+{{- $full := include "mainstay.fullname" . -}}
+{{- $out := list -}}
+{{- range $kind := list
+  (dict "path" "pool" "own" $given "suffix" "pool" "key" "pool" "counted" "pools" "target" "primary" "mode" "transaction")
+  (dict "path" "pool.session" "own" $given.session "suffix" "pool-session" "key" "sessionPool" "counted" "session_pools" "target" "primary" "mode" "session")
+  (dict "path" "pool.replicas" "own" $given.replicas "suffix" "pool-ro" "key" "replicaPool" "counted" "replica_pools" "target" "replicas" "mode" "transaction") -}}
+{{- if (.own | default dict).enabled -}}
+{{- $pool := omit (deepCopy $given) "instances" "size" "maxClients" "parameters" "service" "session" "replicas" -}}
+{{- range $name, $value := omit (deepCopy .own) "session" "replicas" }}{{ $_ := set $pool $name $value }}{{ end -}}
+{{- $pool = merge $pool (omit $kind "own") (dict "placement" "spread" "instances" 2 "size" 20 "maxClients" 5000 "drainSeconds" 300
   "image" (dict "repository" "ghcr.io/cloudnative-pg/pgbouncer" "tag" "1.26.1" "pullPolicy" "IfNotPresent") "service" (dict "type" "ClusterIP" "port" 5432 "sessionAffinity" "ClientIP")) -}}
 {{- if not (hasKey $pool "resources") }}{{ $_ := set $pool "resources" (dict "requests" (dict "cpu" "100m" "memory" "64Mi") "limits" (dict "memory" "512Mi")) }}{{ end -}}
-{{- $full := include "mainstay.fullname" . -}}
-{{- $name := print $full "-pool" -}}
+{{- $name := printf "%s-%s" $full .suffix -}}
 {{- $service := $pool.service.name | default $name -}}
 {{- $spread := eq $pool.placement "spread" -}}
 {{- $pods := list -}}
 {{- range until (ternary (int $pool.instances) 0 $spread) }}{{ $pods = append $pods (printf "%s-%d" $name .) }}{{ end -}}
-{{- $labels := merge (dict "app.kubernetes.io/component" "pool" "mainstay.io/pool" $full) (omit (include "mainstay.selectorLabels" . | fromYaml) "mainstay.io/cluster") -}}
-{{- $pool = merge (dict "name" $name "serviceName" $service "host" (printf "%s.%s.svc" $service .Release.Namespace) "spread" $spread "pods" $pods "labels" $labels
-  "port" 6432 "httpPort" 9127 "secret" ($pool.existingSecret | default (print $name "-password"))) $pool -}}
+{{- $labels := merge (dict "app.kubernetes.io/component" .suffix "mainstay.io/pool" $full) (omit (include "mainstay.selectorLabels" $ | fromYaml) "mainstay.io/cluster") -}}
+{{- $out = append $out (merge (dict "name" $name "serviceName" $service "host" (printf "%s.%s.svc" $service $.Release.Namespace) "spread" $spread "pods" $pods "labels" $labels
+  "port" 6432 "httpPort" 9127 "secret" ($pool.existingSecret | default (print $full "-pool-password"))) $pool) -}}
 {{- end -}}
-{{- toJson $pool -}}
+{{- end -}}
+{{- toJson $out -}}
+{{- end -}}
+
+{{/* The first of them, for what all share; {} if none is on. JSON. */}}
+{{- define "postgresql.pool" -}}{{ include "postgresql.pools" . | fromJsonArray | first | default dict | toJson }}{{- end -}}
+
+{{/* A field of each pool; lists are joined. Dict: root, field. JSON, a list. */}}
+{{- define "postgresql.pools.all" -}}
+{{- $out := list -}}
+{{- range include "postgresql.pools" .root | fromJsonArray -}}
+{{- $value := get . $.field -}}
+{{- $out = concat $out (ternary $value (list $value) (kindIs "slice" $value)) -}}
+{{- end -}}
+{{- toJson $out -}}
 {{- end -}}
 
 {{/* Mostly what the agents or the pool would refuse when the release is already changed. */}}
 {{- define "postgresql.pool.check" -}}
-{{- $pool := include "postgresql.pool" . | fromJson -}}
+{{- range $pool := include "postgresql.pools" . | fromJsonArray }}{{ with $ -}}
 {{- if regexMatch "^v?0\\.[12](\\..*)?$" (toString .Values.mainstay.image.tag) -}}
-{{- fail (printf "pool.enabled needs a newer agent than mainstay.image.tag=%v: upgrade the agents first" .Values.mainstay.image.tag) -}}
+{{- fail (printf "%s.enabled needs a newer agent than mainstay.image.tag=%v: upgrade the agents first" $pool.path .Values.mainstay.image.tag) -}}
 {{- else if and (not $pool.image.digest) (regexMatch "^v?1\\.((1[0-9]|2[0-5])\\.[0-9]|26\\.0)" (toString $pool.image.tag)) -}}
 {{- fail (printf "pool.image.tag is %v: take PgBouncer 1.26.1 or newer" $pool.image.tag) -}}
 {{- else if and (not $pool.spread) (semverCompare "<1.34-0" .Capabilities.KubeVersion.Version) -}}
 {{- fail (printf "pool.placement=node: Services prefer a client's own node since Kubernetes 1.34, and this is %s: take spread" .Capabilities.KubeVersion.Version) -}}
 {{- else if eq (toString $pool.service.enabled) "false" -}}
-{{- fail "pool.service.enabled is false, but the pool is reached only by its Service: remove it" -}}
+{{- fail (printf "%s.service.enabled is false, but the pool is reached only by its Service: remove it" $pool.path) -}}
 {{- else if hasKey (include "postgresql.users" . | fromJson) "mainstay_pool" -}}
 {{- fail "postgresql.users.mainstay_pool: the role is the pool's own: choose another name" -}}
 {{- end -}}
 {{- $taken := list (include "mainstay.headlessName" .) -}}
 {{- range list "primary" "replicas" "any" "source" }}{{ $taken = append $taken (include "mainstay.serviceName" (dict "root" $ "key" .)) }}{{ end -}}
-{{- if has $pool.serviceName $taken }}{{ fail (printf "another Service of the release is named %s: choose another pool.service.name" $pool.serviceName) }}{{ end -}}
+{{- range include "postgresql.pools" . | fromJsonArray }}{{ if ne .name $pool.name }}{{ $taken = append $taken .serviceName }}{{ end }}{{ end -}}
+{{- if has $pool.serviceName $taken }}{{ fail (printf "another Service of the release is named %s: choose another %s.service.name" $pool.serviceName $pool.path) }}{{ end -}}
 {{- range $name, $_ := $pool.parameters -}}
 {{- if regexMatch "^(pool_mode|default_pool_size|max_client_conn|listen_(addr|port)|unix_socket_.*|auth_.*|(admin|stats)_users|.*_tls_sslmode|.*file|server_login_retry|user|so_reuseport|disable_pqexec)$" $name -}}
-{{- fail (printf "pool.parameters.%s: Mainstay sets this itself: remove it. The mode is always transaction, and the sizes are pool.size and pool.maxClients" $name) -}}
+{{- fail (printf "%[1]s.parameters.%[2]s: Mainstay sets this itself: remove it. For session mode set pool.session.enabled, and the sizes are %[1]s.size and %[1]s.maxClients" $pool.path $name) -}}
 {{- end -}}
 {{- end -}}
+{{- end }}{{ end -}}
 {{- range $i, $line := dig "postgresql" "hba" list .Values.mainstay.extraConfig | default .Values.postgresql.hba -}}
 {{- $fields := concat (regexFindAll `("[^"]*"|,\s*|[^\s"])+` $line -1) (list "" "" "" "" "") -}}
 {{- $forClients := and (hasPrefix "host" (first $fields)) (ne (index $fields 1) "replication") -}}
@@ -78,26 +101,30 @@ They lack the label mainstay.io/cluster, by which coordinators, `kubectl mainsta
 {{- toJson $out -}}
 {{- end -}}
 
-{{/* Its keys in a user's Secret; none for a role that it does not let in. Dict: root, name, user, database. JSON. */}}
+{{/* Their keys in a user's Secret; none for a role that they do not let in. Dict: root, name, user, database. JSON. */}}
 {{- define "postgresql.pool.login" -}}
-{{- $pool := include "postgresql.pool" .root | fromJson -}}
+{{- $out := dict -}}
 {{- $options := .user.options | default list -}}
-{{- if and $pool (not (or (has "superuser" $options) (has "replication" $options))) -}}
-{{- $port := toString (int $pool.service.port) -}}
-{{- toJson (dict "poolHost" $pool.host "poolPort" $port "poolUri" (printf "postgresql://%s:{password}@%s:%s/%s" .name $pool.host $port .database)) -}}
-{{- else -}}
-{}
+{{- range ternary list (include "postgresql.pools" .root | fromJsonArray) (or (has "superuser" $options) (has "replication" $options)) -}}
+{{- $port := toString (int .service.port) -}}
+{{- $out = merge $out (dict (print .key "Host") .host (print .key "Port") $port (print .key "Uri") (printf "postgresql://%s:{password}@%s:%s/%s" $.name .host $port $.database)) -}}
 {{- end -}}
+{{- toJson $out -}}
 {{- end -}}
 
 {{/* For mainstay.secretsJob.pod. JSON, a list. */}}
 {{- define "postgresql.pool.newContainers" -}}
-{{- $pool := include "postgresql.pool" . | fromJson -}}
-{{- if and $pool (not (lookup "v1" "ConfigMap" .Release.Namespace $pool.name)) }}{{ toJson (list (dict "name" "pgbouncer" "resources" $pool.resources)) }}{{ else }}[]{{ end -}}
+{{- $out := list -}}
+{{- range include "postgresql.pools" . | fromJsonArray -}}
+{{- if not (lookup "v1" "ConfigMap" $.Release.Namespace .name) }}{{ $out = append $out (dict "name" (replace "pool" "pgbouncer" .suffix) "resources" .resources) }}{{ end -}}
+{{- end -}}
+{{- toJson $out -}}
 {{- end -}}
 
+{{/* This and the next two take a list: the root, and one of postgresql.pools. */}}
 {{- define "postgresql.pool.config" -}}
-{{- $pool := include "postgresql.pool" . | fromJson -}}
+{{- $pool := last . -}}
+{{- $ := first . }}{{ with $ -}}
 {{- $members := list -}}
 {{- range until (int .Values.instances) }}{{ $members = append $members (printf "%s-%d.%s:5432" (include "mainstay.fullname" $) . (include "mainstay.headlessName" $)) }}{{ end -}}
 {{- $parameters := dict -}}
@@ -108,14 +135,18 @@ They lack the label mainstay.io/cluster, by which coordinators, `kubectl mainsta
 {{- if not (include "postgresql.pool.caSecret" .) -}}
 {{- $_ := set $tls "server_mode" (ternary "prefer" "require" (empty (and $servers.secret (not (include "postgresql.sslIsOff" .))))) -}}
 {{- end -}}
-{{- toYaml (dict "members" $members "password_file" "/etc/mainstay/password/password" "run_dir" "/run/mainstay-pool" "tls" $tls
+{{- /* A pod of an earlier release refuses these two settings, and only the pool that it can be does without them. */ -}}
+{{- $kind := ternary dict (pick $pool "mode" "target") (eq $pool.path "pool") -}}
+{{- toYaml (merge $kind (dict "members" $members "password_file" "/etc/mainstay/password/password" "run_dir" "/run/mainstay-pool" "tls" $tls
   "listen" (dict "addresses" "*" "port" (int $pool.port) "http" (printf "%s:%d" (ternary "[::]" "0.0.0.0" (eq .Values.ipFamily "IPv6")) (int $pool.httpPort)))
-  "size" (int $pool.size) "max_clients" (int $pool.maxClients) "parameters" $parameters "log" (pick .Values.mainstay.log "level" "format")) -}}
+  "size" (int $pool.size) "max_clients" (int $pool.maxClients) "parameters" $parameters "log" (pick .Values.mainstay.log "level" "format"))) -}}
+{{- end -}}
 {{- end -}}
 
 {{/* The fields of its pods' spec but containers and volumes. */}}
 {{- define "postgresql.pool.placement" -}}
-{{- $pool := include "postgresql.pool" . | fromJson -}}
+{{- $pool := last . -}}
+{{- $ := first . }}{{ with $ -}}
 {{- $out := include "mainstay.everyPod" . | fromYaml -}}
 {{- $affinity := dict -}}
 {{- if $pool.spread -}}
@@ -134,9 +165,11 @@ They lack the label mainstay.io/cluster, by which coordinators, `kubectl mainsta
 {{- with $affinity }}{{ $_ := set $out "affinity" . }}{{ end -}}
 {{- toYaml $out -}}
 {{- end -}}
+{{- end -}}
 
 {{- define "postgresql.pool.podTemplate" -}}
-{{- $pool := include "postgresql.pool" . | fromJson -}}
+{{- $pool := last . -}}
+{{- $ := first . }}{{ with $ -}}
 {{- $command := list "mainstay" "pool" "--config=/etc/mainstay/config/pool.yaml" "--set=name=$(POD_NAME)" (printf "--set=drain=%ds" (int $pool.drainSeconds)) -}}
 {{- $secrets := dict "password" (list $pool.secret "password") -}}
 {{- /* A pod that starts without TLS gets the generated certificate if there is one later. It cannot insist on TLS to the members, which roll after that. */ -}}
@@ -158,7 +191,7 @@ metadata:
   annotations:
     {{- toYaml (merge ($pool.podAnnotations | default dict) (dict "kubectl.kubernetes.io/default-container" "pgbouncer") (include "mainstay.scratchAnnotations" (list "run") | fromJson)) | nindent 4 }}
 spec:
-  {{- include "postgresql.pool.placement" . | nindent 2 }}
+  {{- include "postgresql.pool.placement" (list . $pool) | nindent 2 }}
   terminationGracePeriodSeconds: {{ add $pool.drainSeconds 15 }}
   # So that `mainstay pool` can kill a PgBouncer that hangs. A liveness probe could not tell that from overload.
   shareProcessNamespace: true
@@ -206,13 +239,16 @@ spec:
           {{- end }}
     {{- end }}
 {{- end -}}
+{{- end -}}
 
 {{/* For NOTES.txt. */}}
 {{- define "postgresql.poolNote" -}}
-{{- with include "postgresql.pool" . | fromJson }}
+{{- range include "postgresql.pools" . | fromJsonArray }}
 
-NOTE: for each role and database the pool opens up to {{ if .spread }}{{ mul .size .instances }} connections{{ else }}{{ .size }} connections from each node{{ end }}, and max_connections is {{ $.Values.postgresql.parameters.max_connections | default 100 }}.
-Beyond that its clients get errors instead of waiting, and `mainstay status` warns. Fit pool.size to it.
+NOTE: for each role and database {{ .name }} opens up to {{ if .spread }}{{ mul .size .instances }} connections{{ else }}{{ .size }} connections from each node{{ end }}, and max_connections is {{ $.Values.postgresql.parameters.max_connections | default 100 }}.
+Beyond that its clients get errors instead of waiting, and `mainstay status` warns. Fit {{ .path }}.size to it.
+{{- end }}
+{{- with include "postgresql.pool" . | fromJson }}
 {{- if .spread }}
 
 NOTE: draining a node with a pod of the pool disconnects the clients that this pod still has after {{ int .drainSeconds }} s. With pool.placement=node no drain does.
@@ -227,7 +263,7 @@ One that started while TLS was off admits no new client until then, unless the c
 {{- end }}
 {{- if eq ((include "postgresql.tls" $ | fromJson).source | default "") "existing" }}
 
-NOTE: the pool shows your certificate, so clients that verify it need the name {{ .host }} in it.
+NOTE: the pool shows your certificate, so clients that verify it need the name {{ include "postgresql.pools.all" (dict "root" $ "field" "host") | fromJsonArray | join " and " }} in it.
 {{- if include "postgresql.pool.caSecret" $ }} Its pods wait for ca.crt in that Secret, unless pool.verifyCa is false.{{ end }}
 {{- end }}
 {{- end }}

@@ -10,7 +10,7 @@
 {{- fail "tls.required would refuse all clients, because the parameter ssl is off: remove either" -}}
 {{- end -}}
 {{- include "mainstay.serverTls" (dict "root" . "existingSecret" $p.serverTlsSecret "generate" $own.generate "names" $own.names "blocker" (include "postgresql.tlsBlocker" .)
-  "services" (compact (list (include "postgresql.pool" . | fromJson).serviceName))) -}}
+  "services" (include "postgresql.pools.all" (dict "root" . "field" "serviceName") | fromJsonArray)) -}}
 {{- end -}}
 
 {{/* Most clients use TLS once it is offered, and then skip hostnossl lines. Lines that reject all plain text, or that are for TLS, show that it is expected. */}}

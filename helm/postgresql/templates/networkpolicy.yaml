@@ -1,1 +1,1 @@
-{{- include "mainstay.networkPolicy" (merge (dict "root" . "port" 5432 "pool" (include "postgresql.pool" . | fromJson)) (include "mainstay.backup.network" . | fromJson) (include "postgresql.source.network" . | fromJson)) }}
+{{- include "mainstay.networkPolicy" (merge (dict "root" . "port" 5432 "pools" (include "postgresql.pools" . | fromJsonArray)) (include "mainstay.backup.network" . | fromJson) (include "postgresql.source.network" . | fromJson)) }}

@@ -1,12 +1,13 @@
-{{- with $pool := include "postgresql.pool" . | fromJson }}
-{{- include "postgresql.pool.check" $ }}
-{{- $metadata := include "mainstay.metadata" (dict "root" $ "name" .name "labels" .labels) | nindent 2 -}}
+{{- if include "postgresql.pool" . | fromJson }}{{ include "postgresql.pool.check" . }}{{ end }}
+{{- range $pool := include "postgresql.pools" . | fromJsonArray }}
+{{- $metadata := include "mainstay.metadata" (dict "root" $ "name" .name "labels" .labels) | nindent 2 }}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata: {{- $metadata }}
 data:
   pool.yaml: |
-    {{- include "postgresql.pool.config" $ | nindent 4 }}
+    {{- include "postgresql.pool.config" (list $ $pool) | nindent 4 }}
 ---
 apiVersion: apps/v1
 kind: {{ ternary "StatefulSet" "DaemonSet" .spread }}
@@ -22,12 +23,12 @@ spec:
   selector:
     matchLabels: {{ toJson .labels }}
   template:
-    {{- include "postgresql.pool.podTemplate" $ | nindent 4 }}
+    {{- include "postgresql.pool.podTemplate" (list $ $pool) | nindent 4 }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "mainstay.metadata" (dict "root" $ "name" .serviceName "annotations" .service.annotations "labels" (merge (dict "mainstay.io/service" "pool") .labels (.service.labels | default dict))) | nindent 2 }}
+  {{- include "mainstay.metadata" (dict "root" $ "name" .serviceName "annotations" .service.annotations "labels" (merge (dict "mainstay.io/service" .suffix) .labels (.service.labels | default dict))) | nindent 2 }}
 spec:
   {{- with .service }}
   {{- include "mainstay.service.spec" (merge . (ternary dict (dict "trafficDistribution" "PreferSameNode") $pool.spread)) | nindent 2 }}

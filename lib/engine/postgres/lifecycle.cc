@@ -141,7 +141,7 @@ absl::Status PostgresEngine::Checkpoint(MonoTime deadline) {
   if (handover_.Asked(conf_.role().epoch, began)) {
     pools_.Insist();  // an outage does not wait for a transaction
   } else {
-    MAINSTAY_RETURN_IF_ERROR(pools_.Hold(began));
+    MAINSTAY_RETURN_IF_ERROR(pools_.Hold(began, /*leaving=*/grace_.began()));
   }
   return written;
 }

@@ -15,11 +15,11 @@
 namespace mainstay::engine::postgres {
 namespace {
 
-constexpr Duration kPauseAttempt = std::chrono::seconds(1);
+constexpr Duration kLeastHold = std::chrono::seconds(1);
 constexpr Duration kBetweenPauses = std::chrono::milliseconds(500);
-constexpr Duration kLastPauseAfter = std::chrono::milliseconds(4500);
-// With the checkpoint. The request for a switchover times out after election.handover, 10 s by default.
-constexpr Duration kLatestPause = std::chrono::seconds(7);
+constexpr Duration kHoldsEndAfter = std::chrono::milliseconds(5500);
+// With the checkpoint. A shutdown has election.handover for both, 10 s by default.
+constexpr Duration kHoldsEndAtLatest = std::chrono::seconds(8);
 constexpr Duration kPoolsNoticeWithin = std::chrono::milliseconds(2500);  // or count as silent
 constexpr Duration kHoldWithoutStop = std::chrono::seconds(3);
 constexpr Duration kStopFollowsWithin = std::chrono::seconds(10);
@@ -68,7 +68,8 @@ std::vector<PoolReport> PoolReportsIn(const Rows& rows) {
     if (rows.truth(i, 1))
       report = PoolReport{.name = report->name,
                           .state = pool_state::kSilent,
-                          .problem = "it has stopped reporting, so a switchover would fail its clients"};
+                          .problem = "it has stopped reporting, so a switchover would fail its clients",
+                          .kind = report->kind};
     out.push_back(*std::move(report));
   }
   return out;
@@ -90,6 +91,7 @@ Pools::Pools(const Instance& instance, ControlSession& control, ConfStore& conf)
 void Pools::Configure(const Settings& settings) {
   password_file_ = settings.pool_password_file;
   expected_ = settings.pools;
+  hold_limit_ = settings.pool_hold;
   if (!password_file_.empty()) return;
   for (const problem::Kind* kind : {&problem::kPoolMissing, &problem::kPoolFailing, &problem::kPoolSaturated,
                                     &problem::kPoolOversized, &problem::kPoolUpkeep})
@@ -121,6 +123,8 @@ void Pools::Step(bool primary, Details* details, MonoTime deadline) {
     if (rows.ok()) Publish(PoolReportsIn(*rows), rows->number(0, 2), details);
     status.Update(rows.status());
     if (rows.ok() && rows->size() > 0) status.Update(RenewIfStale(deadline));
+  } else {
+    status.Update(RenewIfStale(deadline));  // for the pools before the replicas
   }
   board_.Track(problem::kPoolUpkeep, status);
 }
@@ -151,27 +155,42 @@ absl::Status Pools::RenewIfStale(MonoTime deadline) {
   return absl::OkStatus();
 }
 
+void Pools::ReportMissing(const decltype(Settings::pools)& present) {
+  constexpr const char* kKinds[] = {"", " in session mode", " before the replicas"};
+  std::vector<std::string> missing;
+  for (size_t kind = 0; kind < present.size(); ++kind) {
+    if (present[kind] < expected_[kind])
+      missing.push_back(absl::StrCat("connection pools", kKinds[kind], ": ", present[kind], " of ",
+                                     expected_[kind], " in service; see the log of `mainstay pool`"));
+  }
+  board_.SetAll(problem::kPoolMissing, std::move(missing));
+}
+
 void Pools::Publish(const Reports& reports, int64_t connection_slots, Details* details) {
   std::map<std::string, const PoolReport*> newest;
   for (const PoolReport& r : reports) newest.emplace(r.name, &r);
   std::vector<std::string> failing, saturated;
-  uint32_t present = 0;
-  int64_t peak = 0;
+  decltype(expected_) present{};
+  int64_t on_primary = 0, on_standbys = 0;
   for (const auto& [name, r] : newest) {
     details->pools.push_back({name, r->state, r->clients, r->waiting});
-    if (r->state != pool_state::kStarting && r->state != pool_state::kDraining) ++present;
-    peak += r->peak_connections;
+    if (r->state != pool_state::kStarting && r->state != pool_state::kDraining)
+      ++present[static_cast<size_t>(r->kind)];
+    (r->kind == PoolKind::kReplicas ? on_standbys : on_primary) += r->peak_connections;
     if (!r->problem.empty()) failing.push_back(absl::StrCat("the pool ", name, ": ", r->problem));
     if (r->problem.empty() && options_.tls.required && !r->tls_required)
       failing.push_back(
           absl::StrCat("the pool ", name, " admits clients without TLS: set tls.required in its file too"));
     if (r->state != pool_state::kPaused && r->wait_seconds >= kSaturatedSeconds)
-      saturated.push_back(
-          absl::StrCat("clients of the pool ", name, " have waited up to ", r->wait_seconds,
-                       " s for a server connection: shorten the transactions, or raise its size"));
+      saturated.push_back(absl::StrCat("clients of the pool ", name, " have waited up to ", r->wait_seconds,
+                                       " s for a server connection: ",
+                                       r->kind == PoolKind::kSession
+                                           ? "each keeps one until it disconnects, so raise its size"
+                                           : "shorten the transactions, or raise its size"));
   }
   board_.SetAll(problem::kPoolFailing, std::move(failing));
   board_.SetAll(problem::kPoolSaturated, std::move(saturated));
+  const int64_t peak = std::max(on_primary, on_standbys);  // a single standby may be left
   board_.Set(
       problem::kPoolOversized,
       peak <= connection_slots
@@ -179,10 +198,7 @@ void Pools::Publish(const Reports& reports, int64_t connection_slots, Details* d
           : absl::StrCat("the pools may open ", peak, " server connections, but max_connections leaves ",
                          connection_slots,
                          ", so logins can fail under load: lower their size, or raise max_connections"));
-  board_.Set(problem::kPoolMissing, present >= expected_
-                                        ? ""
-                                        : absl::StrCat("connection pools: ", present, " of ", expected_,
-                                                       " in service; see the log of `mainstay pool`"));
+  ReportMissing(present);
 }
 
 absl::Status Pools::Prepare(Duration timeout) {
@@ -213,8 +229,8 @@ absl::StatusOr<Pools::Reports> Pools::Ask(const char* step, Duration timeout, bo
 
 // PgBouncer 1.26 never takes the server connection back from a client that has sent a whole COPY at once, as pgx
 // does. No command separates the two, so that client loses its connection when it is seen idle.
-absl::StatusOr<Pools::Reports> Pools::Attempt() {
-  MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Ask(kHoldPause, kPauseAttempt));
+absl::StatusOr<Pools::Reports> Pools::Attempt(Duration hold) {
+  MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Ask(kHoldPause, hold));
   if (std::all_of(late.begin(), late.end(), [](const PoolReport& r) { return r.pids.empty(); })) return late;
   MAINSTAY_ASSIGN_OR_RETURN(const Rows open,
                             hold_.Query(kOpenSincePause, {PidsOf(late)}, HoldQueryDeadline()));
@@ -222,7 +238,7 @@ absl::StatusOr<Pools::Reports> Pools::Attempt() {
   Log(LogLevel::kInfo, "postgres",
       "disconnecting the pools' clients that keep a server connection outside of a transaction",
       {{"pids", PidsOf(late)}});
-  return Ask(kHoldPause, kPauseAttempt, /*end_idle=*/true);
+  return Ask(kHoldPause, kLeastHold, /*end_idle=*/true);
 }
 
 absl::StatusOr<std::string> Pools::NameBlocker(const Reports& late) {
@@ -231,17 +247,17 @@ absl::StatusOr<std::string> Pools::NameBlocker(const Reports& late) {
                               hold_.Query(kOldestPooled, {PidsOf({r})}, HoldQueryDeadline()));
     if (rows.size() > 0)
       return absl::StrCat("a transaction through the pool ", r.name, " has not ended (", rows.text(0, 1),
-                          "). Try again when it has, or end it with SELECT pg_terminate_backend(",
-                          rows.text(0, 0), ")");
+                          "). Try again when it has, end it with SELECT pg_terminate_backend(",
+                          rows.text(0, 0), "), or raise postgresql.pool_hold");
   }
   return absl::StrCat("the pool ", late.front().name,
                       " did not hold its clients in time. Try again, or see its log");
 }
 
-absl::Status Pools::TryUntil(MonoTime last_attempt) {
+absl::Status Pools::TryUntil(MonoTime last_attempt, Duration hold) {
   MAINSTAY_RETURN_IF_ERROR(Prepare(kPoolsNoticeWithin));
   for (;;) {
-    MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Attempt());
+    MAINSTAY_ASSIGN_OR_RETURN(const Reports late, Attempt(hold));
     if (late.empty()) return absl::OkStatus();
     const MonoTime next = BootClock().Now() + kBetweenPauses;
     MAINSTAY_RETURN_IF_ERROR(Ask(kHoldSoon, kBetweenPauses).status());
@@ -253,12 +269,14 @@ absl::Status Pools::TryUntil(MonoTime last_attempt) {
   }
 }
 
-absl::Status Pools::Hold(MonoTime began) {
+absl::Status Pools::Hold(MonoTime began, bool leaving) {
   if (!Applies()) return absl::OkStatus();
   board_.NoteProgress();
   board_.Track(problem::kPoolUpkeep, ShowMembers(HoldQueryDeadline()));
   board_.SetActivity("waiting for the pools to hold their clients");
-  absl::Status held = TryUntil(std::min(BootClock().Now() + kLastPauseAfter, began + kLatestPause));
+  const MonoTime now = BootClock().Now(), latest = began + kHoldsEndAtLatest;
+  const Duration hold = leaving ? std::min(hold_limit_, std::max(latest - now, kLeastHold)) : hold_limit_;
+  absl::Status held = TryUntil(std::min(now + kHoldsEndAfter, latest) - hold, hold);
   board_.SetActivity("");
   if (!held.ok()) hold_.Close();
   const bool answered = held.ok() || absl::IsAborted(held);
@@ -271,7 +289,7 @@ absl::Status Pools::Hold(MonoTime began) {
 void Pools::Insist() {
   if (!Applies()) return;
   const absl::Status prepared = Prepare(kBetweenPauses);
-  const absl::StatusOr<Reports> late = prepared.ok() ? Ask(kHoldPause, kPauseAttempt) : prepared;
+  const absl::StatusOr<Reports> late = prepared.ok() ? Ask(kHoldPause, kLeastHold) : prepared;
   asked_at_ = late.ok() ? BootClock().Now() : MonoTime();
   if (late.ok() && late->empty()) return;
   Log(LogLevel::kWarn, "postgres", "stopping although a pool does not hold: its open transactions will fail",

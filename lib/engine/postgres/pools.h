@@ -2,7 +2,7 @@
 // before the primary stops. No safety rule depends on it, and without postgresql.pool_password_file it does nothing.
 //
 //   soon    until all pools poll fast, so that they pause at the same moment
-//   pause   for up to 1 s. If all confirm, the hold lasts until the server ends its session
+//   pause   for up to postgresql.pool_hold. If all confirm, the hold lasts until the server ends its session
 //           If only clients that keep a server connection between transactions hold it up, they are disconnected
 //   soon    otherwise, for 0.5 s in which the waiting clients are served; then pause again, or give up
 //
@@ -39,9 +39,10 @@ class Pools {
 
   void Step(bool primary, Details* details, MonoTime deadline);  // with each probe
 
-  // Tries for about 6 s, or less if the stop `began` long ago. Aborted names what keeps a pool from holding. A pool
-  // that is dead or frozen, and a server that does not answer, are no reason to stay.
-  absl::Status Hold(MonoTime began);
+  // Tries for about 6 s, or less if the stop `began` long ago, but at least once. Aborted names what keeps a pool from
+  // holding. A pool that is dead or frozen, and a server that does not answer, are no reason to stay.
+  // `leaving`: the member shuts down, so a long hold must not use up the time for the stop.
+  absl::Status Hold(MonoTime began, bool leaving = false);
   // For a stop that cannot be refused: pauses the pools whether or not their transactions end.
   void Insist();
   void Resume() { hold_.Close(); }
@@ -54,12 +55,13 @@ class Pools {
 
   absl::Status ShowMembers(MonoTime deadline);
   absl::Status RenewIfStale(MonoTime deadline);
+  void ReportMissing(const decltype(Settings::pools)& present);
   void Publish(const Reports& reports, int64_t connection_slots, Details* details);
   absl::Status Prepare(Duration timeout);
   // Returns those that have not confirmed. `end_idle`: ends the sessions that hold them up outside a transaction.
   absl::StatusOr<Reports> Ask(const char* step, Duration timeout, bool end_idle = false);
-  absl::StatusOr<Reports> Attempt();
-  absl::Status TryUntil(MonoTime last_attempt);
+  absl::StatusOr<Reports> Attempt(Duration hold);
+  absl::Status TryUntil(MonoTime last_attempt, Duration hold);
   absl::StatusOr<std::string> NameBlocker(const Reports& late);
 
   const Options& options_;
@@ -69,7 +71,8 @@ class Pools {
   ConfStore& conf_;
 
   std::string password_file_;
-  uint32_t expected_ = 0;
+  decltype(Settings::pools) expected_{};
+  Duration hold_limit_{};
   Connection hold_;
   MonoTime asked_at_;  // when the last Hold or Insist ended
   Connection renewal_;

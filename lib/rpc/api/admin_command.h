@@ -42,6 +42,7 @@ struct AdminCommand {
   election::Name target;
   bool accept_loss = false;     // of the verbs with VerbRow::kLostWrites or kLostQueues
   bool source_stopped = false;  // kPromote
+  bool force = false;           // kSwitchover
   bool dry_run = false;         // kPromote, kDemote
   election::Durability durability = election::Durability::kGuarded;  // kSetDurability
   BrokerTask task = BrokerTask::kTopology;                           // kBroker

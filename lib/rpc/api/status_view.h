@@ -43,6 +43,7 @@ struct MemberView {
   uint16_t db_tls_port = 0;  // as recorded (election::Member)
   // Whether it replicates from this member by TLS; unknown if it does not replicate from here.
   std::optional<bool> link_tls;
+  uint16_t sentinel_port = 0;  // as another member has reported it
 };
 
 // A decision of the core, kept in a ring (bounded by the driver: at most kMaxDecisions).

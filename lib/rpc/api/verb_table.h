@@ -83,6 +83,7 @@ struct VerbRow {
     kRolling = 64,   // of a plan: in_place and pending_only
     kDryRun = 128,   // the agent itself says whether it would refuse
     kSourceStopped = 256,
+    kForce = 512,
   };
 
   bool GoesToMember() const { return target == kMember || target == kMemberOrAll; }

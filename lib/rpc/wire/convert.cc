@@ -163,6 +163,9 @@ absl::StatusOr<election::PeerReport> FromProto(const v1::PeerReport& in) {
   out.programs = {in.previous_major(), in.next_major()};
   out.node_silent = in.node_silent();
   out.fenced = in.fenced();
+  if (in.sentinel_port() > UINT16_MAX)
+    return Wrong("sentinel_port", absl::StrCat(in.sentinel_port()), "ports are at most 65535");
+  out.sentinel_port = static_cast<uint16_t>(in.sentinel_port());
   if (in.has_site_since()) out.site_since = in.site_since();
   out.to_replay = in.to_replay();
   return out;
@@ -192,6 +195,7 @@ void ToProto(const election::PeerReport& in, const std::string& cluster, v1::Pee
   out->set_next_major(in.programs.next);
   out->set_node_silent(in.node_silent);
   out->set_fenced(in.fenced);
+  out->set_sentinel_port(in.sentinel_port);
   if (in.site_since) out->set_site_since(*in.site_since);
   out->set_to_replay(in.to_replay);
 }

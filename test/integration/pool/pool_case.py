@@ -33,7 +33,9 @@ class Pool:
         self.password_file = pathlib.Path(cluster.secrets, "pool")
         self.password_file.write_text("a \"quoted\" pass'word\n")
         cluster.own(self.password_file)
-        cluster.overrides.update({"postgresql/pool_password_file": str(self.password_file), "postgresql/pools": cluster.overrides.get("postgresql/pools", 0) + 1})
+        kind = "replica_pools" if settings.get("target") == "replicas" else "session_pools" if settings.get("mode") == "session" else "pools"
+        cluster.overrides.setdefault("postgresql/pools", 0)
+        cluster.overrides.update({"postgresql/pool_password_file": str(self.password_file), f"postgresql/{kind}": cluster.overrides.get(f"postgresql/{kind}", 0) + 1})
         self.settings = {"name": name, "members": [f"127.0.0.1:{m.pg_port}" for m in cluster.members], "password_file": str(self.password_file),
                          "run_dir": str(self.home / "run"), "listen": {"port": self.port, "http": f"127.0.0.1:{self.http_port}"}, "log": {"format": "text"}}
         self.configure(**settings)

@@ -208,7 +208,7 @@ class Warnings(PoolCase):
         pool.configure(password_file=str(copy))
         primary = self.start()
         pool.password_file.write_text("another")
-        self.wait_problem("a new login to the primary fails")
+        self.wait_problem("a new login to the server fails")
         primary.superuser("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'mainstay_pool' AND application_name <> 'mainstay-pool'")
         self.wait("logins fail", lambda: not admits(pool.url()))
         self.wait_problem("a commit through it fails")

@@ -47,6 +47,37 @@ TEST(Handover, IsRefusedByTheEngineUnlessTheMemberShutsDown) {
   EXPECT_THAT(Decided(Step(s, done, kNow)), HasSubstr("handover.stop"));
 }
 
+TEST(Handover, GoesOnIfItIsForced) {
+  EngineDone done = Busy();
+  done.refused = true;
+  State s = HandingOver(false);
+  const Result refused = Step(s, done, kNow);
+  ASSERT_NE(Answered(refused), nullptr);
+  EXPECT_THAT(Answered(refused)->message, HasSubstr("switchover --force"));
+  s.admin->ends_transactions = true;
+  EXPECT_THAT(Decided(Step(s, done, kNow)), HasSubstr("handover.stop"));
+}
+
+TEST(Handover, CannotBeForcedWhereThatWouldLoseTheData) {
+  State s = HandingOver(true);
+  AdminAsked asked = *s.admin;
+  asked.ends_transactions = true;
+  asked.target.clear();
+  s.admin.reset();
+  s.phase = Phase::kPrimary;
+  s.handover.reset();
+  s.demotion.reset();
+  const Result r = Step(s, asked, kNow);
+  ASSERT_NE(Answered(r), nullptr);
+  EXPECT_THAT(Answered(r)->message, HasSubstr("--force is for the connection pools"));
+}
+
+TEST(Handover, ItsRequestOutlastsALongHoldOfThePools) {
+  State s = HandingOver(false);
+  s.admin->deadline = kNow - seconds(1);
+  EXPECT_EQ(Answered(Step(s, Tick{}, kNow)), nullptr);
+}
+
 TEST(Handover, IsRefusedWhereAStopWouldLoseTheData) {
   const Result r = Step(HandingOver(true), Busy(), kNow);
   EXPECT_THAT(Decided(r), HasSubstr("handover.refused: a script runs"));

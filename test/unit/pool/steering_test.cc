@@ -129,5 +129,71 @@ TEST_F(SteeringTest, LearnsAddressesThatDnsDoesNotHaveYet) {
               ElementsAre("10.0.0.1:5432", "10.0.0.2:5432", "b:5432"));
 }
 
+class ReplicaSteeringTest : public ::testing::Test {
+ protected:
+  static Server Member(const std::string& name, bool writable) {
+    return {.address = name + ":5432",
+            .link = Link::kAnswers,
+            .silent_at = MonoTime::Never(),
+            .endpoint = {name, 5432},
+            .member = name,
+            .writable = writable,
+            .streams = !writable,
+            .epoch = 5};
+  }
+  std::string Serves(Duration time = milliseconds(10)) {
+    last = steering.Decide({a, b, c}, now += time);
+    return last.pause == false ? last.target->member : "nobody";
+  }
+  void SetUp() override { ASSERT_EQ(Serves(), "b"); }
+
+  MonoTime now = MonoTime::FromNanos(0);
+  ReplicaSteering steering{"pg-pool-ro-0", now};
+  Server a = Member("a", true), b = Member("b", false), c = Member("c", false);
+  Decision last;
+};
+
+TEST_F(ReplicaSteeringTest, SpreadsThePoolsOverTheStandbys) {
+  EXPECT_EQ(ReplicaSteering("pg-pool-ro-1", now).Decide({a, b, c}, now).target->member, "c");
+  EXPECT_FALSE(ReplicaSteering("reports", now).Decide({a, b, c}, now).target->writable);
+}
+
+TEST_F(ReplicaSteeringTest, ServesThroughASwitchoverAndLeavesTheNewPrimaryGently) {
+  a.hold = "pause-1";
+  EXPECT_EQ(Serves(), "b");
+  EXPECT_EQ(last.hold, "pause-1");
+  a.link = Link::kGone;
+  b.streams = c.streams = false;
+  EXPECT_EQ(Serves(seconds(9)), "b");
+  EXPECT_EQ(Serves(seconds(60)), "b");
+  b.writable = true;
+  b.epoch = 6;
+  EXPECT_EQ(Serves(), "c");
+  EXPECT_TRUE(last.former_answers);
+}
+
+TEST_F(ReplicaSteeringTest, LeavesAStandbyThatHasStoppedStreaming) {
+  b.streams = false;
+  EXPECT_EQ(Serves(seconds(9)), "b");
+  EXPECT_EQ(Serves(seconds(1)), "c");
+  c.link = Link::kGone;
+  EXPECT_EQ(Serves(), "a");
+  EXPECT_FALSE(last.former_answers);
+  a.hold = "pause-1";
+  EXPECT_EQ(Serves(), "nobody");
+}
+
+TEST_F(ReplicaSteeringTest, GivesABusyStandbyTime) {
+  b.silent_at = now;
+  EXPECT_EQ(Serves(seconds(1)), "b");
+  EXPECT_EQ(Serves(seconds(1)), "c");
+}
+
+TEST_F(ReplicaSteeringTest, HoldsItsClientsWhileNoMemberAnswers) {
+  a.link = b.link = c.link = Link::kGone;
+  EXPECT_EQ(Serves(), "nobody");
+  EXPECT_EQ(last.target->member, "b");
+}
+
 }  // namespace
 }  // namespace mainstay::pool

@@ -29,7 +29,7 @@ TEST(PoolConfig, RefusesWhatWouldBreakOrOpenThePool) {
        {"parameters: {pool_mode: session}", "parameters: {auth_type: any}", "parameters: {AUTH_TYPE: any}",
         "parameters: {verbose: \"1\\nauth_type = any\"}", "parameters: {admin_users: app}", "size: 0",
         "name: 'a b'", "run_dir: '/a,b'", "tls: {required: true}", "tls: {server_mode: verify-ca}",
-        "listen: {addresses: ''}", "listen: {port: 70000}"})
+        "mode: statement", "target: any", "listen: {addresses: ''}", "listen: {port: 70000}"})
     EXPECT_FALSE(Load(line).ok()) << line;
 }
 
@@ -116,6 +116,14 @@ TEST(PoolReportText, KeepsItsFormatForOtherVersions) {
   EXPECT_EQ(ParsePoolReport(text + " SELECT 1"), report);
   EXPECT_EQ(ParsePoolReport("/* pool new=1 state=down name=p cli"), (PoolReport{"p", "down"}));
   EXPECT_EQ(ParsePoolReport("SELECT 1"), std::nullopt);
+}
+
+TEST(PoolReportText, NamesTheKind) {
+  using engine::postgres::PoolKind;
+  for (const PoolKind kind : {PoolKind::kSession, PoolKind::kReplicas}) {
+    const PoolReport report{.name = "p", .state = "serving", .kind = kind};
+    EXPECT_EQ(ParsePoolReport(FormatPoolReport(report)), report);
+  }
 }
 
 TEST(PoolReportText, StaysInsideItsComment) {

@@ -38,6 +38,15 @@ rpc::StatusView Cluster() {
 
 sentinel::View Seen(const rpc::StatusView& v) { return ToSentinelView(v, 26379, seconds(3), kNow); }
 
+TEST(SentinelListener, NamesThePortThatEachMemberHasReported) {
+  rpc::StatusView v = Cluster();
+  v.members[0].sentinel_port = 26380;
+  const sentinel::View view = Seen(v);
+  ASSERT_EQ(view.peers.size(), 2u);
+  EXPECT_EQ(view.peers[0].address.port, 26380);
+  EXPECT_EQ(view.peers[1].address.port, 26379);
+}
+
 TEST(SentinelListener, AStandbyLeaderIsOneOfTheReplicas) {
   rpc::StatusView v = Cluster();
   v.members[0].role = election::Role::kStandbyLeader;

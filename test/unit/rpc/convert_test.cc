@@ -30,6 +30,7 @@ election::PeerReport Report() {
   r.site_since = 3;
   r.programs = {15, 18};
   r.storage = {.longest = std::chrono::milliseconds(7), .age = std::chrono::milliseconds(900)};
+  r.sentinel_port = 26379;
   r.record_age = std::chrono::milliseconds(1500);
   r.stream_age = std::chrono::milliseconds(20);
   return r;
@@ -128,13 +129,13 @@ auto Fields(const election::Member& m) {
 auto Fields(const election::PeerReport& r) {
   const auto& [name, self, record_epoch, promised, leads, db_running, empty, system_id, position, to_replay,
                can_vote, record_age, stream_age, lock_changed, take, node_silent, site_since, programs,
-               fenced, storage] = r;
+               fenced, storage, sentinel_port] = r;
   const election::StorageReport writes = storage.value_or(election::StorageReport{});
   return std::tuple_cat(Fields(self), Fields(position),
                         std::tuple(storage.has_value(), writes.longest, writes.age),
                         std::tie(name, record_epoch, promised, leads, db_running, empty, system_id, to_replay,
                                  can_vote, record_age, stream_age, lock_changed, take, node_silent, fenced,
-                                 site_since, programs.previous, programs.next));
+                                 site_since, programs.previous, programs.next, sentinel_port));
 }
 auto Fields(const election::FreezeAsked& a) {
   const auto& [ask, from, epoch, cause] = a;

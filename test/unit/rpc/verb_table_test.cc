@@ -52,6 +52,7 @@ TEST(VerbTable, HasTheAgentsMethodsAndFields) {
     EXPECT_EQ(HasField(request, "time"), row.Has(VerbRow::kTime));
     EXPECT_EQ(HasField(request, "dry_run"), row.Has(VerbRow::kDryRun));
     EXPECT_EQ(HasField(request, "source_stopped"), row.Has(VerbRow::kSourceStopped));
+    EXPECT_EQ(HasField(request, "force"), row.Has(VerbRow::kForce));
   }
   for (const auto& [method, request] : methods) ADD_FAILURE() << method << " is not in MAINSTAY_AGENT_VERBS";
 }
@@ -99,7 +100,7 @@ void CheckAgentRequest(AdminVerb verb) {
   AdminCommand all;
   all.id = "id-00001";
   all.target = "b";
-  all.accept_loss = all.source_stopped = all.dry_run = true;
+  all.accept_loss = all.source_stopped = all.dry_run = all.force = true;
   all.durability = election::Durability::kStrict;
   all.task = BrokerTask::kEnableFlags;
   all.definitions = "{}";
@@ -120,7 +121,7 @@ void CheckCoordinatorRequest(AdminVerb verb) {
   all.meta.set_id("id-00001");
   all.target = "b";
   all.members = {"c"};
-  all.accept_loss = all.source_stopped = all.pending_only = all.in_place = true;
+  all.accept_loss = all.source_stopped = all.pending_only = all.in_place = all.force = true;
   all.at_unix_ms = 1798000000123;
   all.restore_ms = 1797000000456;
   all.backup = "a-backup";

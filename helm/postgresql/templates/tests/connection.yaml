@@ -47,8 +47,10 @@ echo "reading through $ANY"
 seen() { [ "$(sql "$ANY" {{ int $anyPort }} "SELECT count(*) > 0 FROM mainstay_helm_test WHERE mark = '$mark'")" = t ]; }
 again seen
 {{- with include "postgresql.pool.login" (dict "root" . "name" $name "user" $tested.user "database" $db) | fromJson }}
-echo "writing through {{ .poolHost }}"
-again sql {{ .poolHost }} {{ .poolPort }} "DELETE FROM mainstay_helm_test"
+{{- range include "postgresql.pools" $ | fromJsonArray }}
+echo "{{ ternary "reading" "writing" (eq .target "replicas") }} through {{ .host }}"
+again sql {{ .host }} {{ int .service.port }} "{{ ternary "SELECT" "DELETE" (eq .target "replicas") }} FROM mainstay_helm_test"
+{{- end }}
 {{- end }}
 primary "DROP TABLE mainstay_helm_test"
 echo "written and read"

@@ -3,6 +3,7 @@
 #ifndef MAINSTAY_LIB_ENGINE_POSTGRES_CONF_OPTIONS_H_
 #define MAINSTAY_LIB_ENGINE_POSTGRES_CONF_OPTIONS_H_
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -73,8 +74,9 @@ struct Settings {
   bool archives = false;
   // The maximum age of the backup that an incremental backup builds on; 0: only full backups.
   Duration incremental_for{};
-  std::string pool_password_file;  // "" : no connection pools
-  uint32_t pools = 0;              // how many are expected
+  std::string pool_password_file;   // "" : no connection pools
+  std::array<uint32_t, 3> pools{};  // how many are expected, by PoolKind
+  Duration pool_hold = std::chrono::seconds(1);
 };
 
 // A clone or rewind, reported at its start and at its end.

@@ -39,6 +39,9 @@ inline constexpr char kDown[] = "down";        // PgBouncer does not answer
 inline constexpr char kSilent[] = "silent";    // said by the agent: the report is old
 }  // namespace pool_state
 
+// The first two lead to the primary. A pool before the replicas may have either mode.
+enum class PoolKind : uint8_t { kTransaction, kSession, kReplicas };
+
 struct PoolReport {
   static constexpr size_t kMaxPids = 20;
 
@@ -49,6 +52,7 @@ struct PoolReport {
   std::string problem;
   bool tls_required = false;      // of its clients
   uint32_t peak_connections = 0;  // to the server, if all its clients are busy
+  PoolKind kind = PoolKind::kTransaction;
   friend bool operator==(const PoolReport&, const PoolReport&) = default;
 };
 
