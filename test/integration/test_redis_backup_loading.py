@@ -150,6 +150,13 @@ class BeforeThePrimaryCloses(RecordingCase):
         self.assertFalse(os.path.exists(f"{primary.data_dir}/restored"))
         self.refused(c.drill("--time", to_text(when), "--parameter", f"loadmodule={module}", check=False), "crashed by signal: 6")
 
+    def test_a_drill_with_a_module_finds_failed_commands(self):
+        c = self.recording(1)
+        module = os.path.join(c.bin, "sturdy.so")
+        subprocess.run(["cc", "-shared", "-fPIC", "-x", "c", "-o", module, "-"], input=FRAGILE.replace("abort()", "(void)0"), text=True, check=True, timeout=60)
+        diverge(c.primary())
+        self.refused(c.drill("--time", to_text(c.moment()), "--parameter", f"loadmodule={module}", check=False), "1 commands of the stream failed")
+
     def test_data_that_lack_a_key_are_refused(self):
         c = self.recording(1)
         primary = c.primary()
