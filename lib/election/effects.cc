@@ -143,6 +143,7 @@ void Write(Context& c, Record next, Purpose purpose) {
 void Acquire(Context& c, Record next, bool in_place) {
   SetPhase(c, Phase::kAcquiring);
   c.s.opening->in_place = in_place;
+  c.s.writes.raised_from = 0;
   Write(c, std::move(next), Purpose::kAcquire);
 }
 

@@ -187,6 +187,7 @@ void Acknowledged(Context& c, const StoreRequest& req, const std::string& versio
     case Purpose::kRenew:
       if (s.probation && c.now >= s.probation->until && s.phase == Phase::kProbation) {
         s.probation.reset();
+        s.writes.raised_from = 0;
         s.lead = true;
       }
       break;

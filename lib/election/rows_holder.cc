@@ -37,9 +37,10 @@ bool VotersHaveLaterTerm(const Context& c) {
   const State& s = c.s;
   if (!ViewMine(s) || s.view->voters.empty() || !StoreIdle(s) || s.must_read || s.store_failures > 0)
     return false;
+  const Epoch own = s.writes.raised_from == 0 ? s.view->epoch : s.writes.raised_from;
   const auto later = [&](const Name& voter) {
     const Peer* p = FindPeer(s, voter);
-    return p != nullptr && p->report.position.lineage > s.view->epoch &&
+    return p != nullptr && p->report.position.lineage > own &&
            p->report.system_id == s.view->cluster_id && PeerFresh(s, *p, c.now);
   };
   return std::count_if(s.view->voters.begin(), s.view->voters.end(), later) >= s.view->freeze;

@@ -93,6 +93,8 @@ void ActUnconfirmedOwnRecord(Context& c) {
   Record r = NextRecord(c);
   r.epoch = NextEpoch(s);
   Acquire(c, std::move(r), /*in_place=*/HasOwnLog(s));
+  // The new epoch may be that of a takeover which the voters have not reported yet.
+  s.writes.raised_from = std::max(s.view->epoch, s.memory.held);
 }
 
 }  // namespace mainstay::election
