@@ -147,7 +147,8 @@ void BackupSchedule::SourceEnded(const WorkerResult& end, BackupStatus* next) {
   if (!end.ok) {
     bad_sources_[source_.member] = BootClock().Now();
     const auto storage = OpenStorage();
-    if (storage.ok() && !NamesStorage(end.log_text, (*storage)->Describe()))
+    if (storage.ok() && !NamesStorage(end.log_text, (*storage)->Describe()) &&
+        !SourceHasStopped(end.log_text))
       next->bad_source = absl::StrCat(source_.member, ": ", end.log_text);
     return;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "lib/engine/postgres/sql/conninfo.h"
 
 namespace mainstay::agent {
@@ -34,6 +35,14 @@ BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::strin
   return *std::min_element(sources.begin(), sources.end(), [&](const BackupSource& a, const BackupSource& b) {
     return failed_at(a) < failed_at(b);
   });
+}
+
+bool SourceHasStopped(absl::string_view error) {
+  constexpr absl::string_view kSigns[] = {"SQLSTATE 57P0",  // a shutdown, a crash, or a start
+                                          "closed the connection unexpectedly",
+                                          "has been closed unexpectedly", "Is the server running",
+                                          "the agent of "};
+  return std::ranges::any_of(kSigns, [&](absl::string_view sign) { return absl::StrContains(error, sign); });
 }
 
 }  // namespace mainstay::agent

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/string_view.h"
 #include "lib/base/time.h"
 #include "lib/rpc/api/agent_interface.h"
 
@@ -24,6 +25,9 @@ std::vector<BackupSource> StreamingStandbys(const rpc::StatusView& view);  // th
 // Chooses the server to back up: the streaming standby with the least lag, else this member. Members in
 // `failed` (with the time of their failure) come last, the oldest failure first.
 BackupSource ChooseSource(const rpc::StatusView& view, const std::map<std::string, MonoTime>& failed = {});
+
+// Whether a backup failed because the member's server or agent stopped, which says nothing against its data.
+bool SourceHasStopped(absl::string_view error);
 
 }  // namespace mainstay::agent
 

@@ -39,5 +39,13 @@ TEST(BackupSource, TheNextOneAfterAFailure) {
   EXPECT_EQ(ChooseSource(view).member, "a");
 }
 
+TEST(BackupSource, AMemberThatHasStoppedIsNotTakenForDamaged) {
+  EXPECT_TRUE(
+      SourceHasStopped("connecting: FATAL:  57P03: the database system is shutting down (SQLSTATE 57P03)"));
+  EXPECT_TRUE(SourceHasStopped("server closed the connection unexpectedly"));
+  EXPECT_TRUE(SourceHasStopped("the agent of b restarted"));
+  EXPECT_FALSE(SourceHasStopped("checksum verification failure during base backup (SQLSTATE XX001)"));
+}
+
 }  // namespace
 }  // namespace mainstay::agent
