@@ -40,8 +40,8 @@ bool VotersHaveLaterTerm(const Context& c) {
   const Epoch own = s.writes.raised_from == 0 ? s.view->epoch : s.writes.raised_from;
   const auto later = [&](const Name& voter) {
     const Peer* p = FindPeer(s, voter);
-    return p != nullptr && p->report.position.lineage > own &&
-           p->report.system_id == s.view->cluster_id && PeerFresh(s, *p, c.now);
+    return p != nullptr && p->report.position.lineage > own && p->report.system_id == s.view->cluster_id &&
+           PeerFresh(s, *p, c.now);
   };
   return std::count_if(s.view->voters.begin(), s.view->voters.end(), later) >= s.view->freeze;
 }

@@ -144,9 +144,9 @@ struct StandbyLeader {
 
 // What this member knows of its own writes to the lock.
 struct OwnWrites {
-  std::string acked_version;    // of the last acknowledged one
-  Epoch unresolved_epoch = 0;   // of an acquisition whose outcome is unknown
-  Epoch raised_from = 0;  // until its probation is over: the epoch of an own record that was unconfirmed
+  std::string acked_version;   // of the last acknowledged one
+  Epoch unresolved_epoch = 0;  // of an acquisition whose outcome is unknown
+  Epoch raised_from = 0;       // until its probation is over: the epoch of an own record that was unconfirmed
   bool sync_uncertain = false;  // one that changes the sync set was sent and not resolved
   int conflicts = 0;            // since the last acknowledged one
 };

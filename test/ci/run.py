@@ -39,7 +39,8 @@ def parser() -> argparse.ArgumentParser:
 ./dev test integration_backup            one suite; `ctest --test-dir build/quick -N` lists them
 ./dev test api:kube_faults,kube_rights   some suites of a part, with what the part prepares
 ./dev test postgresql=18:backup,drill    suites on another version of a server; every version: ./dev test --versions --help
-./dev test pods --engine redis           the pods of one chart under every fault, for half an hour: ./dev test pods --help""",
+./dev test pods --engine redis           the pods of one chart under every fault, for half an hour: ./dev test pods --help
+./dev test apps                          real applications through switchovers, crashes and upgrades: ./dev test apps --help""",
                                 description="Runs the named parts or suites side by side. Without names it runs the unit tests, the simulation, the charts'\n"
                                             "rendering, a failover of each engine, a restore and the released data. Each suite has a log in build/logs.")
     p.add_argument("words", nargs="*", metavar="PART")

@@ -1,0 +1,118 @@
+"""PostgreSQL with backups, HAProxy as the route `direct`, and the pools that the life's applications use."""
+import os
+import pathlib
+import secrets
+
+import pki
+import psycopg2
+import upgrade_cluster
+from apps.bed import PLANNED, MachinesBed
+from archive_case import ArchivingCluster, ArchivingMember
+from harness import BOUND, PG_BIN
+from networks import NAME, InNetwork, MachinesCluster
+from pool.pool_case import Pool
+from upgrade_cluster import UpgradeMember
+
+POOLS = {"transaction": {}, "session": {"mode": "session"}, "replicas": {"target": "replicas"}}
+FORMER_MAJOR = str(int(upgrade_cluster.NEWEST) - 1)
+NEW_SETTINGS = ("postgresql/session_pools", "postgresql/replica_pools")  # which the released agent refuses
+SSL_REQUEST = bytes.fromhex("0000000804d2162f")
+
+
+class Machine(InNetwork, ArchivingMember, UpgradeMember):
+    def sql(self, statement, args=None, timeout=15.0):
+        with self.inside():
+            return super().sql(statement, args, timeout)
+
+
+class Machines(MachinesCluster, ArchivingCluster):
+    MEMBER, relay = Machine, True
+    bin_dir, previous_bin_dir = PG_BIN, None
+
+
+class PostgresqlBed(MachinesBed):
+    EVENTS = {**MachinesBed.EVENTS, "major upgrade": PLANNED}
+
+    def __init__(self, life, deployments, stack):
+        super().__init__(life, deployments, stack)
+        upgrades = "major upgrade" in life.events
+        self.majors = [upgrade_cluster.bin_dir(major) for major in (FORMER_MAJOR, upgrade_cluster.NEWEST)] if upgrades else [PG_BIN]
+        c = Machines(3, build=life.build, storage="directory", interval="24h")
+        self.pools = {route: Pool(c, f"pool-{route}", members=[f"{m.address}:{m.pg_port}" for m in c.members], **POOLS[route])
+                      for route in {d.route for d in deployments} & POOLS.keys()}
+        self.prepare(c)
+        c.bin_dir = self.majors[0]
+        c.overrides.update({"postgresql/listen_addresses": "*", "upgrade/start": "manual",
+                            "postgresql/users": [{"name": name, "password_file": self.write_password(name)} for name in self.passwords],
+                            "postgresql/databases": [{"name": name, "owner": name, "encoding": "UTF8", "locale": "C"} for name in self.passwords]})
+        self.withheld = {name: c.overrides.pop(name) for name in NEW_SETTINGS if life.released and name in c.overrides}
+        c.start().prepare()
+        self.primary()
+        self.secret = pki.Secret(os.path.join(c.secrets, "pool-tls"), c.own)
+        self.secret.write(c.authority.issue(self.secret.folder, "pool", NAME))
+        for pool in self.pools.values():
+            pool.configure(tls=self.secret.config())
+            pool.start()
+            stack.callback(pool.close)
+        self.ports = {"direct": self.start_route_to_primary("ENDPOINTS.md"), **{route: pool.port for route, pool in self.pools.items()}}
+        self.route_of_migrations = "session" if "session" in self.pools else "direct"
+        c.wait("the pools are ready", lambda: all(pool.ready() for pool in self.pools.values()), BOUND)
+        self.wait_passwords()
+
+    def write_password(self, name):
+        path = pathlib.Path(self.c.secrets, name)
+        path.write_text(self.passwords[name])
+        self.c.own(path)
+        return str(path)
+
+    def wait_passwords(self):
+        def accepted(m, name):
+            with m.inside():
+                psycopg2.connect(host="127.0.0.1", port=m.pg_port, user=name, password=self.passwords[name], dbname=name, connect_timeout=5).close()
+            return True
+        self.c.wait("all members accept the passwords", lambda: all(accepted(m, name) for m in self.c.members for name in self.passwords), BOUND, 0.5,
+                    ignoring=psycopg2.OperationalError)
+
+    def wait_renewed(self):
+        self.secret.write(self.c.authority.issue(self.secret.folder, "pool", NAME))
+        for pool in self.pools.values():
+            self.c.wait(f"{pool.name} serves its new certificate", lambda pool=pool: self.secret.is_served(pool.port, SSL_REQUEST), BOUND, 0.5)
+        for m in self.c.members:
+            with m.inside():
+                self.c.wait(f"{m.name} serves its new certificate", lambda m=m: m.secret.is_served(m.pg_port, SSL_REQUEST), BOUND, 0.5)
+
+    def login(self, name, route):
+        return {"USER": name, "PASSWORD": self.passwords[name], "HOST": "127.0.0.1", "PORT": self.ports[route], "DB": name}
+
+    def stored(self, name, application):
+        return self.c.wait_primary().superuser(application.stored, name).split() if application.stored else None
+
+    def describe(self):
+        return "\n".join([super().describe(), *(pool.logs() for pool in self.pools.values())])
+
+    # ---- events ----
+    def rolling_upgrade(self, period):
+        self.c.overrides.update(self.withheld)
+        super().rolling_upgrade(period)
+
+    def new_password(self, _period):
+        for name in self.passwords:
+            self.passwords[name] = secrets.token_hex(8)
+            self.write_password(name)
+        self.wait_passwords()
+        self.each_deployment(lambda d: d.restart())
+
+    def restore(self, period):
+        if not self.primary().backup_ids():
+            self.c.wait("a base backup", lambda: self.c.wait_primary().backup_ids(), 2 * BOUND, 1)
+        self.restore_to(period, self.c.restorable_now)
+
+    def major_upgrade(self, _period):
+        self.c.previous_bin_dir, self.c.bin_dir = self.majors
+        self.roll()
+        self.c.wait_probes(self.c.members)
+        self.ctl(self.primary(), "upgrade")
+        self.repairs.append(self.finish_major_upgrade)
+
+    def finish_major_upgrade(self):
+        self.c.wait("the upgrade can be finished", lambda: self.c.wait_primary().ctl("upgrade", "--finish", "--yes", check=False).returncode == 0, 2 * BOUND, 1)

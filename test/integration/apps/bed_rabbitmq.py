@@ -1,0 +1,85 @@
+"""RabbitMQ on loopback, with HAProxy as the route `broker`."""
+import os
+import secrets
+import signal
+
+import procs
+from apps.bed import CRASH, Bed
+from harness import BOUND
+from harness.rabbitmq import BOOT_BOUND, RabbitAgents, wait
+from rabbit_servers import free_ports
+
+
+class RabbitmqBed(Bed):
+    EVENTS = {"deployment": "migration", "crash": CRASH, "dead node": CRASH, "rolling upgrade": "restart", "new password": "new password"}
+
+    def __init__(self, life, deployments, stack):
+        super().__init__(life, deployments, stack)
+        self.scratch = procs.Scratch(prefix="mainstay-rabbit-")
+        stack.callback(self.scratch.close)
+        self.agents = RabbitAgents(self.scratch)
+        stack.callback(self.agents.close)
+        self.pods, self.current = self.agents.pods, self.programs(life.build, "current")
+        for pod in self.pods:
+            pod.programs = self.programs(life.released, "released") if life.released else self.current
+            pod.add_user_at_boot()
+        self.agents.start()
+        self.agents.wait_healthy()
+        for name, password in self.passwords.items():
+            self.pods[0].broker_ctl("add_user", name, password)
+            self.pods[0].broker_ctl("set_permissions", name, ".*", ".*", ".*")
+        self.port = self.start_haproxy("APPLICATIONS.md", {pod.name: (pod.address, pod.node.port, pod.http_port) for pod in self.pods})
+
+    def programs(self, build, name):
+        folder = os.path.join(self.scratch.path, name)
+        if not os.path.isdir(folder):
+            procs.copy_binaries(build, folder)
+        return f"{folder}/mainstay", f"{folder}/mainstay-shim"
+
+    @staticmethod
+    def take_port():
+        return free_ports(1)[0]
+
+    def login(self, name, _route):
+        return {"USER": name, "PASSWORD": self.passwords[name], "HOST": "127.0.0.1", "PORT": self.port}
+
+    def status(self):
+        code, text = next(pod for pod in self.pods if pod.agent.running() and not pod.agent.stopped).check()
+        return [text] if code else []
+
+    def describe(self):
+        return "".join(pod.tail(1500) for pod in self.pods)
+
+    def victim(self):
+        return self.life.random.choice(self.pods)
+
+    # ---- events ----
+    def crash(self, _period):
+        os.kill(self.victim().beam(), signal.SIGKILL)
+
+    def dead_node(self, _period):
+        """It stands still, so its connections stay open and silent."""
+        pod = self.victim()
+        pids = [pod.agent.pid, *procs.tree(pod.shim.pid)]
+        pod.agent.stopped = True
+        procs.send(pids, signal.SIGSTOP)
+
+        def boot():
+            procs.send(pids, signal.SIGKILL)
+            wait("its processes are gone", lambda: not (pod.agent.running() or pod.shim.running() or any(map(procs.alive, pids))), BOUND)
+            pod.start()
+        self.repairs.append(boot)
+
+    def rolling_upgrade(self, _period):
+        for pod in reversed(self.pods):
+            for process in (pod.shim, pod.agent):  # as in a pod, whose sidecar is stopped last
+                process.terminate(BOOT_BOUND)
+            pod.programs = self.current
+            pod.start()
+            wait(f"{pod.name} is ready", lambda pod=pod: pod.get("/readyz")[0] == 200, BOOT_BOUND, 0.5, ignoring=OSError, describe=self.describe)
+
+    def new_password(self, _period):
+        for name in self.passwords:
+            self.passwords[name] = secrets.token_hex(8)
+            self.pods[0].broker_ctl("change_password", name, self.passwords[name])
+        self.each_deployment(lambda d: d.restart())
