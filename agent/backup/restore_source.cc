@@ -46,7 +46,9 @@ absl::StatusOr<std::string> FreeWalFolder(const Config& config) {
   }
   if (folder.empty()) return folder;
   const engine::postgres::DataDir data(config.postgresql.data_dir, config.name);
-  if (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder)  // interrupted bootstrap
+  // Of an interrupted bootstrap, before or after its data were moved into place.
+  if (engine::postgres::LinkedWal(data.New()) == folder ||
+      (data.Bootstrapping() && engine::postgres::LinkedWal(data.path()) == folder))
     MAINSTAY_RETURN_IF_ERROR(engine::postgres::RemoveWal(folder, BootClock().Now() + kPlanPatience));
   if (!engine::postgres::DataDir(folder, config.name).HasFiles()) return folder;
   return absl::FailedPreconditionError(

@@ -188,9 +188,10 @@ class Volumes(ClusterCase):
                 fresh.start()
             fresh.wait("a refusal", lambda: "is not empty: move its files away" in member.agent_text(), BOUND)
             os.unlink(left.name)
-            fresh.wait("the replay", lambda: glob.glob(wal + "/*"), 2 * BOUND, 0.001)
-            member.kill_all()
-            member.start()
+            for step, files in (("the move of pg_wal", "/*"), ("the replay", "/[0R]*")):
+                fresh.wait(step, lambda files=files: glob.glob(wal + files), 2 * BOUND, 0.001)
+                member.kill_all()
+                member.start()
             self.assertEqual(fresh.wait_primary(2 * BOUND).sql(ORDERS), [(1000,)])
             self.assertEqual(os.readlink(member.data_dir + "/pg_wal"), wal)
 

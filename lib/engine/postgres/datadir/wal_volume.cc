@@ -118,18 +118,22 @@ bool HasWalElsewhere(const std::string& data_dir, const std::string& wal_dir) {
 }
 
 absl::Status LinkWal(const std::string& data_dir, const std::string& folder) {
-  const std::string link = data_dir + "/pg_wal";
+  namespace fs = std::filesystem;
+  const std::string link = data_dir + "/pg_wal", aside = link + ".moving";
   MAINSTAY_RETURN_IF_ERROR(MakeDirs(folder, 0700));  // the server makes those below
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(DirName(folder)));
+  // The link comes first: after an interruption, only it says whose the files in `folder` are.
   std::error_code error;
-  if (Exists(link)) {
-    using std::filesystem::copy_options;
-    std::filesystem::copy(link, folder, copy_options::recursive | copy_options::overwrite_existing, error);
-    if (error) return ErrnoStatus(error.value(), "copying", link);
-  }
+  if (Exists(link)) fs::rename(link, aside, error);
+  if (!error) fs::create_directory_symlink(folder, link, error);
+  if (error) return ErrnoStatus(error.value(), "linking", link);
+  MAINSTAY_RETURN_IF_ERROR(SyncDir(data_dir));
+  if (!Exists(aside)) return absl::OkStatus();
+  fs::copy(aside, folder, fs::copy_options::recursive | fs::copy_options::overwrite_existing, error);
+  if (error) return ErrnoStatus(error.value(), "copying", aside);
   MAINSTAY_RETURN_IF_ERROR(SyncFileSystem(folder));
-  std::filesystem::remove_all(link, error);
-  if (!error) std::filesystem::create_directory_symlink(folder, link, error);
-  return error ? ErrnoStatus(error.value(), "linking", link) : SyncDir(data_dir);
+  fs::remove_all(aside, error);
+  return error ? ErrnoStatus(error.value(), "removing", aside) : SyncDir(data_dir);
 }
 
 absl::Status RemoveWal(const std::string& folder, MonoTime deadline) {
