@@ -117,6 +117,7 @@ void World::DoFollow(int m) {
   } else if (!d.rx) {
     return EngineNext(m, 10 * kMs);
   }
+  d.unopened = false;  // also of a source's copy that needed no new one
   election::EngineDone done;
   done.ok = true;
   done.offset = d.log.end;

@@ -212,9 +212,11 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"undos", 81500397},      // a replica took over with upgraded data that it still took for the former ones
     {"alone", 81521768},      // people did not reinitialise a member that had missed an undo and an upgrade
     {"lagging", 81450084},    // people did not go on when a former primary could not confirm a demotion
-    {"restore", 91090754},   // a holder raised an old record to the epoch of a takeover, and opened with less
-    {"stops", 91141314},     // the checker ended a primary for good whose release could still land
-    {"volatile", 74031119},  // the checker expected a takeover with data that are not known to be whole
+    {"restore", 91090754},  // a holder raised an old record to the epoch of a takeover, and opened with less
+    {"stops", 91141314},    // the checker ended a primary for good whose release could still land
+    {"flags", 92420873},  // the simulated engine left a source's copy marked as never opened when it followed
+    {"foreign", 92461840},     // likewise
+    {"volatile", 74031119},    // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same
