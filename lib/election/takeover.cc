@@ -133,6 +133,11 @@ bool SelfComplete(const State& s) {
     const std::vector<FreezeAnswered> all = Answers(s);
     if (OlderThanTerm(s, mine) || AheadOfHolder(s, all) != nullptr || !AheadOfUnopenedHolder(s, all).empty())
       return false;
+    // In-memory data tell their own term, so a holder that never opened its term ranks like any member.
+    const auto ahead = [&](const FreezeAnswered& a) {
+      return a.frozen && OnLineage(s, a.position) && KeyOf(a.position) > KeyOf(mine);
+    };
+    if (s.set->volatile_data && std::any_of(all.begin(), all.end(), ahead)) return false;
   }
   if (UnopenedMine(s)) return true;
   if (!OnLineage(s, mine)) return false;

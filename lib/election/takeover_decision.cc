@@ -65,8 +65,10 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   }
   // A cluster that was never opened must not become a second one beside one that was.
   // Beside a source, a missing member may be the only one that knows which of the two accepts writes.
+  // The change from `async` may have been recorded after this member last stored the record's durability.
+  const bool synchronous = SyncMode(s) || WantedDurability(s) != Durability::kAsync;
   const bool needs_all =
-      SyncMode(s) || NeverOpened(s) || s.set->has_source || s.memory.site.following || NewerDataMayExist(s);
+      synchronous || NeverOpened(s) || s.set->has_source || s.memory.site.following || NewerDataMayExist(s);
   const bool forced =
       s.attempt.cause == Cause::kForced || (s.forced_loss && s.attempt.started < s.forced_until);
   if (!missing.empty() && !over) return {TakeoverDecision::kWait, "", "waiting for " + missing};

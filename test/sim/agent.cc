@@ -245,11 +245,16 @@ void World::Execute(int m, election::Action& action) {
               std::make_shared<const Record>(std::move(update->record)),
               strtoull(update->if_version.c_str() + (update->if_version.empty() ? 0 : 1), nullptr, 10));
   } else if (auto* arm = std::get_if<election::ArmFence>(&action)) {
-    if (Info(arm->epoch).owner < 0) {
-      Info(arm->epoch).owner = static_cast<int8_t>(m);
-    } else if (Info(arm->epoch).owner != m && arm->epoch >= restored_) {
+    EpochInfo& info = Info(arm->epoch);
+    // Nothing is left of an epoch whose agent died before it opened anything, and whose record is gone.
+    if (info.owner < 0 ||
+        (info.record_lost && info.branch == 0 && nodes_[info.owner].agent_gen != info.owner_gen)) {
+      info.owner = static_cast<int8_t>(m);
+      info.owner_gen = n.agent_gen;
+      info.record_lost = false;
+    } else if (info.owner != m && arm->epoch >= restored_) {
       Fail("epoch_twice", "epoch " + std::to_string(arm->epoch) + " was granted to " +
-                              nodes_[Info(arm->epoch).owner].name + " and to " + n.name);
+                              nodes_[info.owner].name + " and to " + n.name);
     }
     n.shim.arm_arrives = std::max(n.shim.arm_arrives, now_ + net_.Delay(100 * kUs));
     Push(n.shim.arm_arrives, Ev::kShimArm, m, -1, n.agent_gen, static_cast<int32_t>(arm->epoch),

@@ -216,6 +216,9 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"stops", 91141314},    // the checker ended a primary for good whose release could still land
     {"flags", 92420873},  // the simulated engine left a source's copy marked as never opened when it followed
     {"foreign", 92461840},     // likewise
+    {"everything", 94380664},  // a member that had not stored the end of async recreated a strict lock alone
+    {"flushed", 94371273},     // a holder whose opening had failed passed over a replica with more in memory
+    {"upgrades", 94470602},    // the checker remembered an epoch of which no trace was left
     {"volatile", 74031119},    // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated

@@ -187,6 +187,7 @@ void World::DeleteLock() {
   Trace(-1, "WORLD the lock is deleted");
   present_ = damaged_ = false;
   upgrades_.turn.record_lost = true;
+  for (EpochInfo& info : epochs_) info.record_lost = true;
   NotifyWatchers();
 }
 
@@ -215,6 +216,7 @@ void World::EditLock(uint32_t r) {
     return Fail("codec", "an edit by hand was not seen: " + d.state);
   Trace(-1, "WORLD the lock is edited by hand");
   damaged_ = upgrades_.turn.record_lost = true;
+  for (EpochInfo& info : epochs_) info.record_lost = true;
   version_ = ++next_version_;
   NotifyWatchers();
 }

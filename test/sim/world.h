@@ -369,8 +369,10 @@ class World {
   uint32_t next_nonce_ = 1, next_admin_ = 1;
   // what must hold
   struct EpochInfo {
-    int8_t owner = -1;     // the first member that armed its fence with it
-    uint32_t writers = 0;  // members whose record of it the store accepted, one bit each
+    int8_t owner = -1;         // the first member that armed its fence with it
+    uint32_t owner_gen = 0;    // that member's agent
+    bool record_lost = false;  // the lock was deleted or edited since
+    uint32_t writers = 0;      // members whose record of it the store accepted, one bit each
     bool known = false;
     election::Durability durability{};
     int32_t branch = 0;  // of the log that was opened under it; 0: none
