@@ -40,10 +40,10 @@ bool VotersHaveLaterTerm(const Context& c) {
   const Epoch own = s.writes.raised_from == 0 ? s.view->epoch : s.writes.raised_from;
   const auto later = [&](const Name& voter) {
     const Peer* p = FindPeer(s, voter);
-    return p != nullptr && p->report.position.lineage > own && p->report.system_id == s.view->cluster_id &&
-           PeerFresh(s, *p, c.now);
+    return p != nullptr && p->report.position.lineage > own && p->report.system_id == s.view->cluster_id;
   };
-  return std::count_if(s.view->voters.begin(), s.view->voters.end(), later) >= s.view->freeze;
+  // Before it opens, one is enough: that voter's log would later count as this term's.
+  return std::count_if(s.view->voters.begin(), s.view->voters.end(), later) >= (s.lead ? s.view->freeze : 1);
 }
 
 bool LockIsForeign(const Context& c) {

@@ -65,10 +65,9 @@ TakeoverDecision DecideLost(const State& s, const std::vector<FreezeAnswered>& a
   }
   // A cluster that was never opened must not become a second one beside one that was.
   // Beside a source, a missing member may be the only one that knows which of the two accepts writes.
-  // The change from `async` may have been recorded after this member last stored the record's durability.
-  const bool synchronous = SyncMode(s) || WantedDurability(s) != Durability::kAsync;
-  const bool needs_all =
-      synchronous || NeverOpened(s) || s.set->has_source || s.memory.site.following || NewerDataMayExist(s);
+  // The end of `async` may have been recorded after this member last stored the record's durability.
+  const bool needs_all = SyncMode(s) || NeverOpened(s) || s.set->has_source || s.memory.site.following ||
+                         NewerDataMayExist(s) || WantedDurability(s) != Durability::kAsync;
   const bool forced =
       s.attempt.cause == Cause::kForced || (s.forced_loss && s.attempt.started < s.forced_until);
   if (!missing.empty() && !over) return {TakeoverDecision::kWait, "", "waiting for " + missing};
@@ -242,13 +241,13 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
 // seen the newer one, so it takes over as if the record were lost. Heartbeats count too, because a candidate
 // with every write of the record's term awaits no answers. Terms of another cluster do not count, but
 // an upgrade that the record lacks looks like one. `async` may lose a later term, though not an upgrade (U2).
-Name OfLaterTerm(const State& s, MonoTime now) {
+Name OfLaterTerm(const State& s) {
   const auto later = [&](const Position& p) { return p.lineage > s.view->epoch; };
   const auto ours = [&](const Peer& p) {
     return p.report.system_id == s.view->cluster_id ? SyncMode(s) : p.report.programs.previous != 0;
   };
   for (const Peer& p : s.peers)
-    if (PeerFresh(s, p, now) && ours(p) && later(p.report.position)) return p.report.name;
+    if (ours(p) && later(p.report.position)) return p.report.name;  // also if it has been silent since
   for (const FreezeAnswered& a : s.attempt.answers) {
     const Peer* p = FindPeer(s, a.from);
     if (later(a.position) && (p == nullptr ? SyncMode(s) : ours(*p))) return a.from;
@@ -285,7 +284,7 @@ TakeoverDecision DecideNow(const State& s, MonoTime now) {
               a.from + " is primary under a later epoch than the record's: " + DescribeAnswers(all)};
   }
   const bool forced = s.attempt.cause == Cause::kForced && s.forced_loss;
-  if (const Name later = OfLaterTerm(s, now); !later.empty() && !forced)
+  if (const Name later = OfLaterTerm(s); !later.empty() && !forced)
     return {TakeoverDecision::kBlocked, "",
             later + " has data of a later epoch than the record's: " + DescribeAnswers(all)};
   if (SelfComplete(s)) {

@@ -123,9 +123,9 @@ bool World::MayGoOnWithout(uint32_t gone) const {
   // The write that names upgraded data may still land, and only their member has them.
   if (std::any_of(nodes_.begin(), nodes_.end(), [](const Node& n) { return n.db.upgraded != 0; }))
     return false;
-  // So may one of this term that changes who counts, or that says where the log ends.
+  // So may one that begins a term, changes who counts, or says where the log ends.
   for (const StoreCall& call : calls_) {
-    if (!call.used || call.record == nullptr || call.record->epoch != r.epoch) continue;
+    if (!call.used || call.record == nullptr || call.record->epoch < r.epoch) continue;
     if (call.record->base > r.base || call.record->voters != r.voters) return false;
     if (call.record->release.complete && !r.release.complete) return false;
   }

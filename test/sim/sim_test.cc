@@ -218,6 +218,8 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"foreign", 92461840},     // likewise
     {"everything", 94380664},  // a member that had not stored the end of async recreated a strict lock alone
     {"flushed", 94371273},     // a holder whose opening had failed passed over a replica with more in memory
+    {"lock", 95040795},  // a replica forgot a later term once its member was silent, and took an old record
+    {"takeover", 95060711},    // the checker ended a member for good whose takeover could still land
     {"upgrades", 94470602},    // the checker remembered an epoch of which no trace was left
     {"volatile", 74031119},    // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
