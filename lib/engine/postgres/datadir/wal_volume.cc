@@ -16,6 +16,7 @@
 #include "absl/strings/strip.h"
 #include "lib/base/file.h"
 #include "lib/base/result.h"
+#include "lib/engine/postgres/datadir/datadir.h"
 #include "lib/engine/postgres/datadir/volumes.h"
 #include "lib/engine/postgres/wal/crc32c.h"
 
