@@ -49,11 +49,20 @@ bool OtherCluster(const State& s, const Record& r) {
   return !s.db_known || s.db.empty || s.db.system_id != r.cluster_id;
 }
 
+// In `async`, the lock was deleted while this member was apart, and the others have upgraded since. Its epoch may be the
+// higher one, but former data must not open again (U2). After an undo it would know of the upgraded data.
+bool MissedUpgrade(const State& s, const Record& r) {
+  const PersistentState& m = s.memory;
+  return r.durability == Durability::kAsync && m.durability == Durability::kAsync &&
+         r.epoch < m.record_epoch && !s.lead && r.upgrade.step == Upgrade::Step::kDone &&
+         !m.cluster_id.empty() && r.upgrade.former_id == m.cluster_id && r.cluster_id != m.upgrade.former_id;
+}
+
 // Why a well-formed record contradicts this member's persistent state; "" if it does not.
 std::string RecordContradiction(const State& s, const Record& r) {
   const PersistentState& m = s.memory;
   // A member without data worth keeping joins whichever cluster exists.
-  if (NoDataToKeep(s)) return "";
+  if (NoDataToKeep(s) || MissedUpgrade(s, r)) return "";
   if (OtherCluster(s, r))
     return "the record belongs to cluster id " + r.cluster_id + ", this member's data to " + m.cluster_id;
   if (r.epoch < m.record_epoch || (r.epoch == m.record_epoch && r.change < m.record_change))
@@ -122,7 +131,7 @@ void See(Context& c, const std::string& version, const Record& record, bool read
     SeeDamaged(c, version, std::move(doubt));
     return;
   }
-  if (NoDataToKeep(s)) {
+  if (NoDataToKeep(s) || MissedUpgrade(s, record)) {
     s.foreign = false;
     s.memory.record_epoch = 0;
     s.memory.record_change = 0;

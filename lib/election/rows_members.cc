@@ -32,7 +32,8 @@ bool RaiseNeeded(const Context& c) {
     if (p.report.record_epoch <= s.view->epoch) return p.report.promised > s.view->epoch;
     // It takes this record for an old one. In `async` that happens when the lock was deleted while the two were
     // apart. With a sync set an old record was put back, and that member may have writes that must not be lost.
-    const bool ours = p.report.system_id.empty() || p.report.system_id == s.view->cluster_id;
+    const std::string& id = p.report.system_id;  // it may have missed an upgrade too
+    const bool ours = id.empty() || id == s.view->cluster_id || id == s.view->upgrade.former_id;
     // Nor may it forget a promotion or a demotion.
     return !SyncMode(s) && ours && !p.report.leads && p.report.site_since.value_or(0) <= s.view->site.since;
   });

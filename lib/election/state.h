@@ -65,6 +65,7 @@ struct Attempt {
   MonoTime started;
   bool self_frozen = false;
   bool replays = false;  // the local database does not know yet where its log ends
+  Name handed_over_by;   // the holder that has released the lock in a switchover
   std::vector<FreezeAnswered> answers;
   size_t asked = 0;
   std::string verdict;  // for display: why the attempt was blocked

@@ -230,6 +230,8 @@ void StartAttempt(Context& c, Cause cause) {
   s.attempt.cause = cause;
   s.attempt.version = s.version;
   s.attempt.started = c.now;
+  if (Present(s) && s.view->release.released && s.view->pending && s.view->pending->id != kShutdownRequest)
+    s.attempt.handed_over_by = s.view->holder_name;
   const Epoch recorded = s.view == nullptr ? 0 : s.view->epoch;
   Epoch epoch = std::max({recorded + 1, s.memory.record_epoch + 1, s.memory.max_epoch});
   const bool taken = !s.memory.promised_to.empty() && s.memory.promised_to != s.set->self.name;

@@ -244,13 +244,18 @@ TakeoverDecision DecideAsync(const State& s, const std::vector<FreezeAnswered>& 
 Name OfLaterTerm(const State& s) {
   const auto later = [&](const Position& p) { return p.lineage > s.view->epoch; };
   const auto ours = [&](const Peer& p) {
+    if (s.db.unopened) return true;  // an abandoned bootstrap must not become a second cluster
+    // It has missed the upgrade, and accepts this record.
+    if (!SyncMode(s) && p.report.system_id == s.view->upgrade.former_id &&
+        p.report.record_epoch <= s.view->epoch)
+      return false;
     return p.report.system_id == s.view->cluster_id ? SyncMode(s) : p.report.programs.previous != 0;
   };
   for (const Peer& p : s.peers)
     if (ours(p) && later(p.report.position)) return p.report.name;  // also if it has been silent since
   for (const FreezeAnswered& a : s.attempt.answers) {
     const Peer* p = FindPeer(s, a.from);
-    if (later(a.position) && (p == nullptr ? SyncMode(s) : ours(*p))) return a.from;
+    if (later(a.position) && (p == nullptr ? SyncMode(s) || s.db.unopened : ours(*p))) return a.from;
   }
   return "";
 }

@@ -49,6 +49,9 @@ bool ExpectedUnfrozen(const Context& c, const Member& m) {
 // holder is not waited for: after a crash it may need a rewind first.
 bool StartedByFreeze(const State& s, const PeerReport& peer) {
   if (!s.frozen || peer.empty) return false;
+  // A switchover whose stop was not clean: that holder replays only what it wrote since its checkpoint.
+  const FreezeAnswered* its = AnswerOf(s.attempt.answers, peer.name);
+  if (peer.name == s.attempt.handed_over_by && its != nullptr && its->to_replay != 0) return true;
   for (const FreezeAnswered& a : s.attempt.answers)
     if (a.from == peer.name && a.promised == s.view->epoch && a.to_replay == 0) return a.frozen;
   const std::vector<HistoryEntry>& terms = s.view->history;

@@ -79,19 +79,21 @@ void World::BeginAdmin(const Fault& f, int m) {
 void World::PutRight() {
   PutUpgradeRight();
   PutSnapshotsRight();
+  const bool outdated = restored_ > 0 || upgrades_.forked || late_by_ >= 0;
   // Whoever deletes another cluster's record also restarts the agents that have seen it.
-  for (int m = 0; m < plan_.members && (restored_ > 0 || upgrades_.forked) && !present_; m++) {
+  for (int m = 0; m < plan_.members && outdated && !present_; m++) {
     if (!nodes_[m].agent_up || !nodes_[m].state.foreign) continue;
     StopAgent(m);
     Push(now_, Ev::kAgentStart, m);
   }
   // Two clusters, because an old lock was put back by hand or an upgrade was lost with its record: people do as
   // the agent tells them, and re-initialise the member of the one that is not the record's.
-  if ((restored_ > 0 || upgrades_.forked) && (now_ - live_since_) / kSec == 30 && present_ && !damaged_ &&
+  if (outdated && (now_ - live_since_) / kSec == 30 && present_ && !damaged_ &&
       !record_->cluster_id.empty()) {
-    // Nobody has the data that it names: people delete the lock, and restart the agents.
+    // Nobody has the data that it names, as after the late create of an abandoned bootstrap: people delete the
+    // lock, and restart the agents.
     const auto named = [&](const Node& n) {
-      return record_->cluster_id == "s" + std::to_string(n.db.system);
+      return record_->cluster_id == "s" + std::to_string(n.db.system) && (!n.db.unopened || late_by_ < 0);
     };
     if (std::none_of(nodes_.begin(), nodes_.end(), named)) {
       DeleteLock();

@@ -219,9 +219,14 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
     {"everything", 94380664},  // a member that had not stored the end of async recreated a strict lock alone
     {"flushed", 94371273},     // a holder whose opening had failed passed over a replica with more in memory
     {"lock", 95040795},  // a replica forgot a later term once its member was silent, and took an old record
-    {"takeover", 95060711},    // the checker ended a member for good whose takeover could still land
-    {"upgrades", 94470602},    // the checker remembered an epoch of which no trace was left
-    {"volatile", 74031119},    // the checker expected a takeover with data that are not known to be whole
+    {"takeover", 95060711},  // the checker ended a member for good whose takeover could still land
+    {"late2", 96200346},     // after its late create, an abandoned bootstrap opened beside the cluster
+    {"full3",
+     97330801},  // after an unclean stop in a switchover, the successor did not wait for the former holder
+    {"upgrades", 97470286},  // the checker relied on a member whose hold had just ended
+    {"alone", 97511015},     // a member with a later epoch and former data stayed out, and later opened them
+    {"upgrades", 94470602},  // the checker remembered an epoch of which no trace was left
+    {"volatile", 74031119},  // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
     {"commits", 38460666},     // a member that cannot lead never learned that the lock was recreated
     {"restore", 38101172},     // the same

@@ -65,14 +65,14 @@ void World::CheckAlone(int p, const SyncConfig& cfg) {
   for (Node& n : nodes_) {
     const bool well = now_ >= n.calm_at && !n.leaving && (fenced_ >> n.index & 1) == 0;
     const election::Member* member = record_->FindMember(n.name);
-    if (member != nullptr && member->no_failover) {
-      n.relied_on = false;  // it never acknowledges, even if it was the primary
+    if ((member != nullptr && member->no_failover) || record_->upgrade.held == n.name) {
+      n.relied_on = false;  // it does not acknowledge, even if it was the primary
     } else if (cfg.k > 0) {
       if (well && (n.index == p || (record_->HasVoter(n.name) && d.tx[n.index].streaming && n.db.running)))
         n.relied_on = true;
     } else if (n.db.system == d.system ? n.db.broken || !logs_.Contains(d.log, n.db.log) : undone) {
       n.relied_on = false;  // it must be rewound or cloned first
-    } else if (!in_time || !Protected(d.epoch) || record_->upgrade.held == n.name) {
+    } else if (!in_time || !Protected(d.epoch)) {
       n.relied_on = false;
     } else if (n.relied_on && n.index != p) {
       return Fail("alone",
