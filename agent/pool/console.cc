@@ -95,7 +95,7 @@ absl::Status Console::Pause(bool gently) {
 absl::Status Console::Resume(uint32_t pool_size) {
   MAINSTAY_RETURN_IF_ERROR(Run(absl::StrCat("SET default_pool_size = ", pool_size)).status());
   // PgBouncer imposes the search_path, time zone and so on of its first server login on all later ones, until this.
-  MAINSTAY_RETURN_IF_ERROR(Reconnect());
+  MAINSTAY_RETURN_IF_ERROR(Run("RECONNECT").status());
   absl::Status resumed = Run("RESUME").status();
   // After SIGTERM it cannot resume. Its clients are better off with another pool than waiting here.
   if (absl::StrContains(resumed.message(), "shutting down"))
@@ -103,14 +103,23 @@ absl::Status Console::Resume(uint32_t pool_size) {
   return resumed;
 }
 
-absl::StatusOr<int> Console::EndTransactionsElsewhere(const engine::HostPort& primary) {
+// RECONNECT interrupts logins as PAUSE does.
+absl::Status Console::Renew(uint32_t pool_size) {
+  absl::Status status = AwaitServerLogins();
+  if (status.ok()) status = Run("RECONNECT").status();
+  status.Update(Run(absl::StrCat("SET default_pool_size = ", pool_size)).status());
+  return status;
+}
+
+absl::StatusOr<int> Console::EndTransactionsElsewhere(const std::vector<engine::HostPort>& spared) {
   MAINSTAY_ASSIGN_OR_RETURN(const Table servers, Run("SHOW SERVERS"));
   std::set<std::string> stuck;
   int logins = 0;
   for (int i = 0; i < servers.size(); ++i) {
-    if (servers.Text(i, "link").empty() ||
-        (servers.Text(i, "addr") == primary.host && servers.Number(i, "port") == primary.port))
-      continue;
+    const auto is_there = [&](const engine::HostPort& server) {
+      return servers.Text(i, "addr") == server.host && servers.Number(i, "port") == server.port;
+    };
+    if (servers.Text(i, "link").empty() || std::ranges::any_of(spared, is_there)) continue;
     stuck.insert(servers.Text(i, "ptr"));
     if (servers.Text(i, "database") == kAuthDatabase) ++logins;
   }

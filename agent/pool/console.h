@@ -48,11 +48,11 @@ class Console {
   absl::Status Pause(bool gently);
   absl::Status Resume(uint32_t pool_size);
   // Replaces each server connection once its transaction has ended.
-  absl::Status Reconnect() { return Run("RECONNECT").status(); }
+  absl::Status Renew(uint32_t pool_size);
 
-  // Disconnects clients whose transaction is on another server than `primary`: a dead one would never answer.
+  // Disconnects clients whose transaction is on none of these servers: a dead one would never answer.
   // Returns how many logins are stuck like that, which only EndLogins reaches.
-  absl::StatusOr<int> EndTransactionsElsewhere(const engine::HostPort& primary);
+  absl::StatusOr<int> EndTransactionsElsewhere(const std::vector<engine::HostPort>& spared);
   absl::Status EndLogins();  // all that are being looked up; not while paused
 
  private:

@@ -140,14 +140,15 @@ absl::Status Controller::PausePgBouncer(bool gently, const char* why) {
   return absl::OkStatus();
 }
 
-absl::Status Controller::PointAt(const Server& server, bool former_answers) {
-  if (applied_ && former_answers) {
+absl::Status Controller::PointAt(const Server& server, std::vector<engine::HostPort> spared) {
+  if (applied_ && std::ranges::count(spared, applied_->endpoint) > 0) {
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(true, "another member is to serve the reads"));
   } else if (!applied_ || applied_->member != server.member || applied_->epoch != server.epoch) {
     if (applied_)
       MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(
           false, settings_.replicas ? "its server does not answer" : "another member is the primary"));
-    MAINSTAY_ASSIGN_OR_RETURN(stuck_logins_, console_.EndTransactionsElsewhere(server.endpoint));
+    spared.push_back(server.endpoint);
+    MAINSTAY_ASSIGN_OR_RETURN(stuck_logins_, console_.EndTransactionsElsewhere(spared));
   } else {
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(true, "the primary is reached at another address"));
   }
@@ -177,11 +178,16 @@ absl::Status Controller::Steer(const Decision& d, Report* report) {
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(
         !d.hold.empty(), d.hold.empty() ? "no primary answers" : "the primary is about to stop"));
   if (d.target && (!applied_ || applied_->endpoint != d.target->endpoint))
-    MAINSTAY_RETURN_IF_ERROR(PointAt(*d.target, d.former_answers));
+    MAINSTAY_RETURN_IF_ERROR(PointAt(*d.target, d.spared));
   if (applied_ && d.target && applied_->defaults != d.target->defaults)
     MAINSTAY_RETURN_IF_ERROR(PausePgBouncer(true, "settings of a role or database have changed"));
   if (d.target && !d.target->renewal.empty() && (!applied_ || applied_->renewal != d.target->renewal)) {
-    MAINSTAY_RETURN_IF_ERROR(console_.Reconnect());
+    if (!state_.paused) {  // resuming renews them too
+      const auto loaded =
+          std::exchange(loaded_, std::nullopt);  // after a failure, a reload restores the pools' size
+      MAINSTAY_RETURN_IF_ERROR(console_.Renew(settings_.size));
+      loaded_ = loaded;
+    }
     Log(LogLevel::kInfo, "pool", "renewing the server connections, since the schema has changed");
   }
   applied_ = d.target;
@@ -371,6 +377,7 @@ void Controller::Run() {
     const Decision decision =
         settings_.replicas ? replica_steering_.Decide(servers, now) : steering_.Decide(servers, now);
     Report report{.name = settings_.name, .tls_required = settings_.tls.required, .kind = KindOf(settings_)};
+    report.falls_back = settings_.replicas && decision.target && decision.target->writable;
     absl::Status steered = Steer(decision, &report);
     if (const absl::Status hung = watchdog_.Step(console_.open(), BootClock().Now()); !hung.ok())
       steered = absl::UnavailableError(

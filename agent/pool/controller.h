@@ -48,7 +48,7 @@ class Controller : public agent::BackgroundThread, public std::enable_shared_fro
   void WriteFiles();
   absl::Status Steer(const Decision& decision, Report* report);
   absl::Status PausePgBouncer(bool gently, const char* why);
-  absl::Status PointAt(const Server& server, bool former_answers);
+  absl::Status PointAt(const Server& server, std::vector<engine::HostPort> spared);
   absl::Status ReloadPgBouncer();
   absl::Status LoadParameters();
   engine::postgres::ConnectOptions MemberLogin() const;

@@ -102,7 +102,7 @@ int Run(const agent::PoolSettings& settings, const agent::ConfigSource& source, 
 absl::Status Reconnect(const agent::PoolSettings& settings) {
   Console console(settings);
   MAINSTAY_RETURN_IF_ERROR(console.Connect());
-  return console.Reconnect();
+  return console.Renew(settings.size);
 }
 
 }  // namespace mainstay::pool

@@ -39,6 +39,7 @@ engine::postgres::Settings PostgresSettings(const Config& config) {
   s.slot_wal_cap_bytes = p.slot_wal_cap_bytes;
   s.pool_password_file = p.pool_password_file;
   s.pools = {p.pools, p.session_pools, p.replica_pools};
+  s.no_load_balance = config.http.no_load_balance;
   s.pool_hold = p.pool_hold;
   s.clone_rate_bytes = p.clone_rate_bytes;
   s.start_timeout = p.start_timeout;

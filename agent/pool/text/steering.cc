@@ -74,38 +74,34 @@ Decision Steering::Decide(const std::vector<Server>& servers, MonoTime now) {
   return out;
 }
 
-ReplicaSteering::ReplicaSteering(const std::string& name, MonoTime now) : primary_(now) {
+ReplicaSteering::ReplicaSteering(const std::string& name, MonoTime now) : primary_(now), began_(now) {
   if (!absl::SimpleAtoi(name.substr(name.find_last_not_of("0123456789") + 1), &ordinal_))
     ordinal_ = static_cast<uint32_t>(Fnv1a64(name));
 }
 
 const Server* ReplicaSteering::ChooseStandby(const std::vector<Server>& servers, bool has_primary,
                                              MonoTime now) {
+  const auto is_standby = [&](const Server& s) {
+    return MayAnswer(s, now) && !s.writable && !s.no_load_balance;
+  };
+  // Without a primary no standby can fall behind.
+  for (const Server& s : servers)
+    if (is_standby(s) && (s.streams || (!has_primary && streamed_at_.contains(s.member))))
+      streamed_at_[s.member] = now;
+  if (has_primary)
+    std::erase_if(streamed_at_, [&](const auto& entry) { return now >= entry.second + kStaleAfter; });
+  seen_primary_ = seen_primary_ || has_primary;
+  const bool any_will_do = !seen_primary_ && streamed_at_.empty();
   std::map<std::string, const Server*> usable;  // a member may answer at two addresses
-  std::map<std::string, MonoTime> streamed_at;
-  for (const Server& s : servers) {
-    if (!MayAnswer(s, now) || s.writable) continue;
-    const auto known = streamed_at_.find(s.member);
-    // Without a primary no standby can fall behind.
-    const bool recent = known != streamed_at_.end() && (!has_primary || now < known->second + kStaleAfter);
-    if (has_primary && !s.streams && !recent) continue;
-    usable.emplace(s.member, &s);
-    if (s.streams || recent) streamed_at[s.member] = s.streams || !has_primary ? now : known->second;
-  }
-  streamed_at_ = std::move(streamed_at);
-  if (!streamed_at_.empty())
-    std::erase_if(usable, [&](const auto& entry) { return !streamed_at_.contains(entry.first); });
+  for (const Server& s : servers)
+    if (is_standby(s) && (any_will_do || streamed_at_.contains(s.member))) usable.emplace(s.member, &s);
   if (usable.empty()) return nullptr;
   return std::next(usable.begin(), static_cast<ptrdiff_t>(ordinal_ % usable.size()))->second;
 }
 
 Decision ReplicaSteering::Decide(const std::vector<Server>& servers, MonoTime now) {
+  if (now < began_ + kFirstLook) return {};
   Decision out = primary_.Decide(servers, now);
-  const auto answers = [&](const std::optional<Server>& one) {
-    return one && std::ranges::any_of(servers, [&](const Server& s) {
-             return MayAnswer(s, now) && s.endpoint == one->endpoint;
-           });
-  };
   const bool has_primary =
       std::ranges::any_of(servers, [&](const Server& s) { return s.Answers(now) && s.writable; });
   if (const Server* standby = ChooseStandby(servers, has_primary, now)) {
@@ -114,7 +110,8 @@ Decision ReplicaSteering::Decide(const std::vector<Server>& servers, MonoTime no
     out.target = used_;
     out.pause = true;
   }
-  out.former_answers = answers(used_);
+  for (const Server& s : servers)
+    if (MayAnswer(s, now)) out.spared.push_back(s.endpoint);
   used_ = out.target;
   return out;
 }

@@ -35,6 +35,7 @@ struct Server {
   std::string member;
   bool writable = false;
   bool streams = false;  // it has had the same WAL receiver in two answers
+  bool no_load_balance = false;
   int64_t receiver = 0;  // that one's pid
   int64_t epoch = 0;
   std::string hold;      // without kHoldPrefix; "": none
@@ -47,13 +48,13 @@ struct Server {
 };
 
 struct Decision {
-  std::optional<Server> target;  // the server to use, or the last one that was
-  std::optional<bool> pause;     // absent: too early to say, so PgBouncer stays as it is
-  std::string hold;              // to confirm once `pause` is carried out
-  bool former_answers = false;   // the former target may finish its transactions
-  bool maybe_slow = false;       // the pause is only for a late answer
-  bool urgent = false;           // a change is expected: poll fast
-  bool stranded = false;         // new clients should try another pool
+  std::optional<Server> target;          // the server to use, or the last one that was
+  std::optional<bool> pause;             // absent: too early to say, so PgBouncer stays as it is
+  std::string hold;                      // to confirm once `pause` is carried out
+  std::vector<engine::HostPort> spared;  // servers on which transactions may finish, beside the target
+  bool maybe_slow = false;               // the pause is only for a late answer
+  bool urgent = false;                   // a change is expected: poll fast
+  bool stranded = false;                 // new clients should try another pool
 };
 
 class Steering {
@@ -83,6 +84,8 @@ class ReplicaSteering {
  public:
   // A standby stops streaming for a moment when the primary changes.
   static constexpr Duration kStaleAfter = std::chrono::seconds(10);
+  // A new process needs two answers of each standby to see that it streams. Meanwhile PgBouncer stays as it is.
+  static constexpr Duration kFirstLook = std::chrono::milliseconds(1500);
 
   // Pools whose names end in consecutive numbers choose different standbys.
   ReplicaSteering(const std::string& name, MonoTime now);
@@ -93,6 +96,8 @@ class ReplicaSteering {
 
   uint32_t ordinal_ = 0;
   Steering primary_;
+  MonoTime began_;
+  bool seen_primary_ = false;
   std::map<std::string, MonoTime> streamed_at_;  // by member
   std::optional<Server> used_;
 };

@@ -176,7 +176,7 @@ void Pools::Publish(const Reports& reports, int64_t connection_slots, Details* d
     details->pools.push_back({name, r->state, r->clients, r->waiting});
     if (r->state != pool_state::kStarting && r->state != pool_state::kDraining)
       ++present[static_cast<size_t>(r->kind)];
-    (r->kind == PoolKind::kReplicas ? on_standbys : on_primary) += r->peak_connections;
+    (r->kind == PoolKind::kReplicas && !r->falls_back ? on_standbys : on_primary) += r->peak_connections;
     if (!r->problem.empty()) failing.push_back(absl::StrCat("the pool ", name, ": ", r->problem));
     if (r->problem.empty() && options_.tls.required && !r->tls_required)
       failing.push_back(

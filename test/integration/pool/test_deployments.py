@@ -46,6 +46,10 @@ class Migration(PoolCase):
         argv = [*self.pool.argv, "--reconnect"]
         subprocess.run(argv, user=self.c.user, check=True, timeout=BOUND)
         self.assertNotEqual(session.run("SELECT pg_backend_pid()"), before)
+        clients = self.clients(8)
+        for _ in range(100):  # many meet a login that the one before has caused
+            subprocess.run(argv, user=self.c.user, check=True, timeout=BOUND, stdout=subprocess.DEVNULL)
+        self.assertEqual(self.finish(clients), [])
         self.pool.close()
         answer = subprocess.run(argv, user=self.c.user, check=False, timeout=BOUND, capture_output=True, text=True)
         self.assertEqual(answer.returncode, 1)

@@ -58,6 +58,9 @@ class Replicas(PoolCase):
 
         report = self.session()
         self.assertEqual(report.run(f"BEGIN; {MEMBER}"), [(first.name,)])
+        self.pool.steerer.kill()
+        self.pool.start_steerer()
+        c.wait("the new process steers", self.pool.ready, BOUND)
         primary.ctl("switchover", first.name)
         self.wait_used(primary, second)
         self.assertEqual(report.run(MEMBER), [(first.name,)], "an open transaction ends where it began")
@@ -71,6 +74,20 @@ class Replicas(PoolCase):
         second.start()
         self.wait_used(second, second)
         self.assertEqual(report.run(MEMBER), [(second.name,)], "an idle client stays connected")
+
+    def test_a_tagged_standby_gets_no_reads_and_the_primary_counts_their_connections(self):
+        c = self.make(Cluster(2), target="replicas", size=60)
+        self.pools.append(writers := Pool(c, "writers", size=60))
+        self.addCleanup(writers.close)
+        primary = self.start()
+        (standby,) = (m for m in c.members if m is not primary)
+        self.wait_used(primary, standby)
+        self.wait_well()
+        standby.overrides["tags/no_load_balance"] = True
+        standby.write_config()
+        standby.ctl("reload", standby.name, "--yes")
+        self.wait_used(primary, primary)
+        self.wait_problem("pool.oversized: the pools may open 128 ")
 
 
 class LongTransactions(PoolCase):

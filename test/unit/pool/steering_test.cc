@@ -145,7 +145,7 @@ class ReplicaSteeringTest : public ::testing::Test {
     last = steering.Decide({a, b, c}, now += time);
     return last.pause == false ? last.target->member : "nobody";
   }
-  void SetUp() override { ASSERT_EQ(Serves(), "b"); }
+  void SetUp() override { ASSERT_EQ(Serves(ReplicaSteering::kFirstLook), "b"); }
 
   MonoTime now = MonoTime::FromNanos(0);
   ReplicaSteering steering{"pg-pool-ro-0", now};
@@ -154,8 +154,9 @@ class ReplicaSteeringTest : public ::testing::Test {
 };
 
 TEST_F(ReplicaSteeringTest, SpreadsThePoolsOverTheStandbys) {
-  EXPECT_EQ(ReplicaSteering("pg-pool-ro-1", now).Decide({a, b, c}, now).target->member, "c");
-  EXPECT_FALSE(ReplicaSteering("reports", now).Decide({a, b, c}, now).target->writable);
+  EXPECT_EQ(ReplicaSteering("pg-pool-ro-1", MonoTime::FromNanos(0)).Decide({a, b, c}, now).target->member,
+            "c");
+  EXPECT_FALSE(ReplicaSteering("reports", MonoTime::FromNanos(0)).Decide({a, b, c}, now).target->writable);
 }
 
 TEST_F(ReplicaSteeringTest, ServesThroughASwitchoverAndLeavesTheNewPrimaryGently) {
@@ -169,7 +170,7 @@ TEST_F(ReplicaSteeringTest, ServesThroughASwitchoverAndLeavesTheNewPrimaryGently
   b.writable = true;
   b.epoch = 6;
   EXPECT_EQ(Serves(), "c");
-  EXPECT_TRUE(last.former_answers);
+  EXPECT_THAT(last.spared, ElementsAre(b.endpoint, c.endpoint));
 }
 
 TEST_F(ReplicaSteeringTest, LeavesAStandbyThatHasStoppedStreaming) {
@@ -178,9 +179,28 @@ TEST_F(ReplicaSteeringTest, LeavesAStandbyThatHasStoppedStreaming) {
   EXPECT_EQ(Serves(seconds(1)), "c");
   c.link = Link::kGone;
   EXPECT_EQ(Serves(), "a");
-  EXPECT_FALSE(last.former_answers);
+  EXPECT_THAT(last.spared, ElementsAre(a.endpoint, b.endpoint));
   a.hold = "pause-1";
   EXPECT_EQ(Serves(), "nobody");
+}
+
+TEST_F(ReplicaSteeringTest, ANewProcessLeavesPgBouncerAloneUntilItCanSeeWhoStreams) {
+  steering = ReplicaSteering("pg-pool-ro-0", now);
+  b.streams = c.streams = false;
+  Serves(milliseconds(500));
+  EXPECT_FALSE(last.target || last.pause.has_value());
+}
+
+TEST_F(ReplicaSteeringTest, ASilentPrimaryDoesNotMakeAStaleStandbyUsable) {
+  b.streams = c.streams = false;
+  EXPECT_EQ(Serves(seconds(60)), "a");
+  a.link = Link::kGone;
+  EXPECT_EQ(Serves(), "nobody");
+}
+
+TEST_F(ReplicaSteeringTest, AvoidsAStandbyThatIsTagged) {
+  b.no_load_balance = true;
+  EXPECT_EQ(Serves(), "c");
 }
 
 TEST_F(ReplicaSteeringTest, GivesABusyStandbyTime) {

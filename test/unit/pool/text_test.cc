@@ -121,7 +121,8 @@ TEST(PoolReportText, KeepsItsFormatForOtherVersions) {
 TEST(PoolReportText, NamesTheKind) {
   using engine::postgres::PoolKind;
   for (const PoolKind kind : {PoolKind::kSession, PoolKind::kReplicas}) {
-    const PoolReport report{.name = "p", .state = "serving", .kind = kind};
+    const PoolReport report{
+        .name = "p", .state = "serving", .kind = kind, .falls_back = kind == PoolKind::kReplicas};
     EXPECT_EQ(ParsePoolReport(FormatPoolReport(report)), report);
   }
 }

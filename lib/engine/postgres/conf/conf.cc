@@ -112,9 +112,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input, const RoleState& r
       "# Written by Mainstay, again and again: put parameters into its configuration "
       "(postgresql.parameters).\n",
       kRoleMark, RoleJson(role), "\n\n# presets that the configuration may change\n");
-  const auto preset = [&](absl::string_view name, absl::string_view value) -> absl::Status {
-    return Put(&out, name, value);
-  };
+  const auto preset = [&](absl::string_view name, absl::string_view value) { return Put(&out, name, value); };
   for (const Floor& f : kFloors) MAINSTAY_RETURN_IF_ERROR(preset(f.name, f.preset));
   MAINSTAY_RETURN_IF_ERROR(PutReserved(&out, input));
   MAINSTAY_RETURN_IF_ERROR(preset("wal_level", "replica"));
@@ -170,6 +168,7 @@ absl::StatusOr<std::string> BuildConf(const ConfInput& input, const RoleState& r
   };
   for (const auto& [name, value] : kept) MAINSTAY_RETURN_IF_ERROR(Put(&out, name, value));
   if (!input.members.empty()) MAINSTAY_RETURN_IF_ERROR(Put(&out, "mainstay.members", input.members));
+  if (s.no_load_balance) MAINSTAY_RETURN_IF_ERROR(Put(&out, "mainstay.no_load_balance", "on"));
   if (CanRefuseAlterSystem(input.version)) MAINSTAY_RETURN_IF_ERROR(Put(&out, "allow_alter_system", "off"));
   return out;
 }

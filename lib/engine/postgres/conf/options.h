@@ -77,6 +77,7 @@ struct Settings {
   std::string pool_password_file;   // "" : no connection pools
   std::array<uint32_t, 3> pools{};  // how many are expected, by PoolKind
   Duration pool_hold = std::chrono::seconds(1);
+  bool no_load_balance = false;  // pools before the replicas avoid this member
 };
 
 // A clone or rewind, reported at its start and at its end.

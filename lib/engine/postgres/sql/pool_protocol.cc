@@ -31,13 +31,14 @@ uint32_t ReportNumber(absl::string_view text) {
 }  // namespace
 
 std::string FormatPoolReport(const PoolReport& r) {
-  return absl::StrCat(
-      "/* pool confirms=", ReportWord(r.confirms), " state=", ReportWord(r.state),
-      " name=", ReportWord(r.name), " clients=", r.clients, " waiting=", r.waiting, " wait=", r.wait_seconds,
-      " pids=", absl::StrJoin(r.pids, ","), r.tls_required ? " tls=required" : "",
-      r.peak_connections > 0 ? absl::StrCat(" peak=", r.peak_connections) : "",
-      r.kind == PoolKind::kSession ? " kind=session" : "",
-      r.kind == PoolKind::kReplicas ? " kind=replicas" : "", " problem=", ReportText(r.problem), " */");
+  return absl::StrCat("/* pool confirms=", ReportWord(r.confirms), " state=", ReportWord(r.state),
+                      " name=", ReportWord(r.name), " clients=", r.clients, " waiting=", r.waiting,
+                      " wait=", r.wait_seconds, " pids=", absl::StrJoin(r.pids, ","),
+                      r.tls_required ? " tls=required" : "",
+                      r.peak_connections > 0 ? absl::StrCat(" peak=", r.peak_connections) : "",
+                      r.kind == PoolKind::kSession ? " kind=session" : "",
+                      r.kind == PoolKind::kReplicas ? " kind=replicas" : "",
+                      r.falls_back ? " target=primary" : "", " problem=", ReportText(r.problem), " */");
 }
 
 std::optional<PoolReport> ParsePoolReport(absl::string_view query) {
@@ -60,6 +61,7 @@ std::optional<PoolReport> ParsePoolReport(absl::string_view query) {
     if (key == "tls") r.tls_required = value == "required";
     if (key == "kind" && value == "session") r.kind = PoolKind::kSession;
     if (key == "kind" && value == "replicas") r.kind = PoolKind::kReplicas;
+    if (key == "target") r.falls_back = value == "primary";
     if (key != "pids") continue;
     for (const absl::string_view pid : absl::StrSplit(value, ',', absl::SkipEmpty()))
       if (r.pids.size() < PoolReport::kMaxPids) r.pids.push_back(ReportNumber(pid));

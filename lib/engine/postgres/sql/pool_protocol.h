@@ -53,6 +53,7 @@ struct PoolReport {
   bool tls_required = false;      // of its clients
   uint32_t peak_connections = 0;  // to the server, if all its clients are busy
   PoolKind kind = PoolKind::kTransaction;
+  bool falls_back = false;  // a pool before the replicas leads to the primary
   friend bool operator==(const PoolReport&, const PoolReport&) = default;
 };
 
