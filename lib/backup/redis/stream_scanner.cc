@@ -64,7 +64,9 @@ void StreamScanner::EndCommand() {
     if (const auto mark = ParseTimeMark(kept_[2]); mark && !in_transaction_) OnMark(*mark);
   } else if (!IsWord(name, "ping") && !IsWord(name, "replconf") && !IsWord(name, "select")) {
     wrote_ = true;
-    cut_.module_commands = cut_.module_commands || absl::StrContains(name, '.');
+    // These two modules replicate a command only if it has succeeded.
+    const bool exact = absl::StartsWithIgnoreCase(name, "json.") || absl::StartsWithIgnoreCase(name, "ft.");
+    cut_.module_commands = cut_.module_commands || (absl::StrContains(name, '.') && !exact);
   }
   if (restored_ && type_read_) addition_ = DelayFieldsOf(restored_->substr(0, restored_->size() - 2));
   if (std::exchange(wrapped_, false)) addition_ = EncodeCommand({"EXEC"});

@@ -34,7 +34,7 @@ struct StreamCut {
   int64_t unmarked_until_ms = 0;  // not 0: writes of unknown time follow, some perhaps before the target
   int64_t databases = 1;          // the highest number in use, plus one
   int64_t keys = -1;              // after these bytes; -1: writes follow the mark
-  bool module_commands = false;   // some have a dot in their name, as JSON.SET
+  bool module_commands = false;   // some may have failed on the primary too, as BF.MADD
   int64_t snapshot_memory = 0;    // that the server used at the snapshot (set by Restore); 0: not known
 };
 

@@ -248,7 +248,9 @@ TEST(RedisStream, AVectorIsAddedInATransaction) {
 
 TEST(RedisStream, CommandsOfModulesAreNoticed) {
   StreamScanner scanner(0);
-  ASSERT_TRUE(scanner.Feed(EncodeCommand({"SET", "a.b", "1"}) + Mark(1)).ok());
+  ASSERT_TRUE(
+      scanner.Feed(EncodeCommand({"SET", "a.b", "1"}) + EncodeCommand({"json.set", "k", "$", "1"}) + Mark(1))
+          .ok());
   EXPECT_FALSE(scanner.cut().module_commands);
   ASSERT_TRUE(scanner.Feed(EncodeCommand({"BF.MADD", "k", "1"}) + Mark(2)).ok());
   EXPECT_TRUE(scanner.cut().module_commands);
