@@ -1,10 +1,13 @@
 #!/usr/bin/python3
-"""A restart of the broker does not bring a deleted virtual host back, and new definitions need no restart."""
+"""A restart of the broker does not bring a deleted virtual host back, and new definitions need no restart.
+A replica that a crash has emptied is filled again."""
 import json
 import os
+import signal
 import unittest
 
 import procs
+from rabbit_agents import RabbitAgents
 from rabbit_beside import EVENT_RIGHTS, USER, VHOST, Beside
 from rabbit_servers import Servers, wait
 
@@ -73,6 +76,27 @@ class OneNode(unittest.TestCase):
         self.restart()
         self.assertEqual(vhosts(), {"declared", "first", "second"})
         self.assertNotIn("load_definitions", b.wait_told("rabbitmq.audit_vhost") + str(b.status()))
+
+
+class ThreeNodes(unittest.TestCase):
+    def test_an_idle_queue_fills_the_replica_that_a_crash_has_emptied(self) -> None:
+        scratch = procs.Scratch(prefix="mainstay-rabbit-")
+        self.addCleanup(scratch.close)
+        agents = RabbitAgents(scratch)
+        self.addCleanup(agents.close)
+        agents.start()
+        agents.wait_healthy()
+        first, _, victim = agents.pods
+        first.broker_ctl("eval", 'rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"idle">>), true, false, '
+                                 '[{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>).')
+        # As if its disk had not got the new replica yet.
+        victim.broker_ctl("eval", "ok = ra:force_delete_server(quorum_queues, {'%2F_idle', node()}).")
+        beam = victim.beam()
+        os.kill(beam, signal.SIGKILL)
+        wait("another broker", lambda: victim.beam() not in (None, beam), 180)
+        agents.wait_healthy()
+        indexes = '[proplists:get_value(<<"Commit Index">>, R) || R <- rabbit_quorum_queue:status(<<"/">>, <<"idle">>)].'
+        wait("all replicas have the log", lambda: len(set(json.loads(first.broker_ctl("eval", indexes)))) == 1, 60, 1)
 
 
 if __name__ == "__main__":

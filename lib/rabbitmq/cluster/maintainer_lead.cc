@@ -139,13 +139,17 @@ void Maintainer::AddQueues(View* view) {
   progress_.Update(*queues, shape_);
   for (const auto& q : progress_.ToAsk(kAskedQueues)) {
     const auto replicas = control_.Progress(q);
+    absl::Status status = replicas.status();
     if (replicas.ok()) {
       progress_.Answer(q.vhost, q.name, *replicas);
-      continue;
+      // A broker that crashes just after a declaration forgets its replica, and starts an empty one. The leader of an idle queue never notices.
+      for (const rabbitmq::ReplicaProgress& r : *replicas)
+        if (r.blank && r.votes) status.Update(control_.WakeReplica(q, r.node));
     }
+    if (status.ok()) continue;
     // Retry next tick. If the broker does not answer, skip the remaining queues.
-    progress_.Unanswered(q.vhost, q.name, std::string(replicas.status().message()));
-    if (absl::IsDeadlineExceeded(replicas.status()) || absl::IsUnavailable(replicas.status())) break;
+    progress_.Unanswered(q.vhost, q.name, std::string(status.message()));
+    if (absl::IsDeadlineExceeded(status) || absl::IsUnavailable(status)) break;
   }
   view->queues = progress_.Facts();
   view->queues_known = true;

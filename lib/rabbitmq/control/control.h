@@ -74,6 +74,8 @@ class Control {
   // The progress of each replica of one queue.
   // Members are queried in sequence, so a frozen one uses up the deadline.
   absl::StatusOr<std::vector<ReplicaProgress>> Progress(const ReplicatedQueue& queue);
+  // Has the leader of a quorum queue send its log to the blank replica on `node`.
+  absl::Status WakeReplica(const ReplicatedQueue& queue, const std::string& node);
   // Display names of the classic queues that would be lost with `node`. More than about 15,000 classic queues
   // in the cluster yield kResourceExhausted.
   absl::StatusOr<std::vector<std::string>> QueuesOnlyOn(const std::string& node);

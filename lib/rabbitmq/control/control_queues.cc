@@ -102,6 +102,15 @@ absl::StatusOr<std::vector<ReplicaProgress>> Control::Progress(const ReplicatedQ
   return queue.stream ? ParseStreamProgress(answer) : ParseProgress(answer);
 }
 
+// The replica asks for pre-votes, which it cannot win. A leader answers that by writing to all followers (ra_server.erl).
+absl::Status Control::WakeReplica(const ReplicatedQueue& queue, const std::string& node) {
+  constexpr int64_t kWakeMs = 1000;
+  const Term server = Term::Tuple({Term::Atom(queue.raft_name), Term::Atom(node)});
+  MAINSTAY_ASSIGN_OR_RETURN(const Term answer,
+                            Ask(Budget(), {"ra", "trigger_election"}, {server, Term::Integer(kWakeMs)}));
+  return In(ParseDone(answer), absl::StrCat("waking the empty replica on ", node));
+}
+
 absl::Status Control::AddMember(const std::string& vhost, const std::string& queue,
                                 const std::string& on_node) {
   const Budget budget;

@@ -268,6 +268,8 @@ absl::StatusOr<std::vector<ReplicaProgress>> ParseProgress(const Term& term) {
     p.leader = state->IsAtom("leader");
     if (const Term* membership = replica.FindBinary("Membership"))  // since 3.13
       p.votes = !membership->IsAtom("promotable") && !membership->IsAtom("non_voter");
+    const Term* raft_term = replica.FindBinary("Term");
+    p.blank = raft_term != nullptr && raft_term->kind() == Kind::kInteger && raft_term->integer() == 0;
     p.last = last->integer();
     p.commit = commit->integer();
   }

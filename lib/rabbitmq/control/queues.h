@@ -58,6 +58,7 @@ struct ReplicaProgress {
   int64_t last = 0;    // of the last entry it has
   int64_t commit = 0;  // of the last one that it knows a majority to have
   bool votes = true;   // false: it ignores elections, as a new replica does until it is promoted
+  bool blank = false;  // it has never heard of a leader
 };
 // Parse rabbit_quorum_queue:status(VHost, Name) of 3.10 to 4.3, and rabbit_stream_queue:status.
 absl::StatusOr<std::vector<ReplicaProgress>> ParseProgress(const erlang::Term& term);
