@@ -26,7 +26,7 @@ import client_libraries
 # A ./dev whose tests, like a build, go on in a child and write into the clone until they have ended.
 SLOW_TO_END = """#!/bin/sh
 test "$1" = test || exit 0
-(trap 'sleep 0.5; mkdir -p "$PWD/late"; touch "$MARKS/ended"; exit' TERM; sleep 100 & touch "$MARKS/runs"; wait) & wait
+(trap 'sleep 0.5; mkdir -p "$PWD/late"; touch "$MARKS/ended"; exit' TERM; sh -c 'touch "$MARKS/runs"; exec sleep 100' & wait) & wait
 """
 
 
