@@ -1,6 +1,6 @@
 """Stand-ins of official images in versions that Debian does not have: the charts start such ones by default.
 
-Two layers: Debian's userland, which all of these images share, so that a node stores and unpacks it once; above it the server from
+Two layers: Debian 13's userland, which all of these images share, so that a node stores and unpacks it once; above it the server from
 conda-forge, unpacked for the folder that it has in the official image. An image is made again only when its recipe changes (packages as
 they are named here, modules, entry point) or with --fresh.
 """
@@ -20,8 +20,9 @@ import standin
 sys.path.append(os.path.join(os.path.dirname(standin.HERE), "test", "integration"))
 import conda
 
+SUITE = "trixie"  # as in the official images of PostgreSQL, Redis and Valkey, which have no procps either
 PACKAGES = ["base-files", "base-passwd", "bash", "dash", "coreutils", "findutils", "grep", "sed", "gzip", "hostname", "xz-utils", "zstd",
-            "libc-bin", "locales", "gosu", "libnss-wrapper", "procps", "less", "mawk", "util-linux", "tar", "tzdata"]
+            "libc-bin", "locales", "gosu", "libnss-wrapper", "less", "mawk", "util-linux", "libcrypt1", "tar", "tzdata"]
 LEFT_OUT = ("adduser", "debconf", "dpkg_", "init-system-helpers", "libpam-", "login_", "mount_", "passwd_", "perl", "libperl", "sensible-utils")
 PRUNED = ("usr/share/doc", "usr/share/man", "usr/share/info", "usr/share/i18n", "usr/share/locale", "usr/share/bug", "usr/share/lintian",
           "usr/share/perl5", "usr/share/bash-completion", "usr/lib/udev", "lib/udev", "usr/share/gdb")
@@ -59,6 +60,15 @@ def _settle_userland(root: str) -> None:
 USERLAND = standin.Standin("userland", "userland", "", PACKAGES, LEFT_OUT, PRUNED, {}, {}, _settle_userland, [__file__])
 
 
+def _apt_of_suite(at: str) -> list[str]:
+    """Options for an apt that knows only SUITE, whose lists this fetches into that folder."""
+    standin.put(at, "sources.list", f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian {SUITE} main\n")
+    os.makedirs(os.path.join(at, "lists/partial"), exist_ok=True)
+    options = [f"-oDir::Etc::sourcelist={at}/sources.list", f"-oDir::Etc::sourceparts={at}/none", f"-oDir::State::lists={at}/lists", f"-oDir::Cache={at}"]
+    standin.apt(at, *options, "update")
+    return options
+
+
 @functools.cache
 def _userland(scratch: str, fresh: bool) -> str:
     """Path of the layer that the images share."""
@@ -67,9 +77,9 @@ def _userland(scratch: str, fresh: bool) -> str:
     wanted = standin.recipe(USERLAND.files, PACKAGES)
     if fresh or standin.recipe_of(folder, [kept]) != wanted:
         try:
-            debs = standin.fetch(USERLAND, os.path.join(folder, "debs"), fresh)
+            debs = standin.fetch(USERLAND, os.path.join(folder, "debs"), fresh, _apt_of_suite(os.path.join(scratch, "apt")))
         except RuntimeError as failure:
-            raise NotHere(f"no packages of Debian: apt-get update, then ./dev image again (or no network): {str(failure).splitlines()[0]}") from failure
+            raise NotHere(f"Debian's packages cannot be reached: {str(failure).splitlines()[0]}") from failure
         shutil.move(standin.cook(USERLAND, debs, scratch), kept)
         standin.remember(folder, wanted)
     return kept

@@ -5,6 +5,7 @@ LANG, stop signal, port, volume. Not the same: who built the server, and there i
 bed would unpack.
 """
 import os
+import shutil
 
 import conda_image
 import standin
@@ -12,6 +13,7 @@ import standin
 HERE = os.path.dirname(os.path.abspath(__file__))
 ENTRY = os.path.join(HERE, "postgres", "docker-entrypoint.sh")
 MAJOR = "15"
+SAMPLE = "postgresql.conf.sample"
 TAG = f"postgres:{MAJOR}"
 PACKAGES = [
     f"postgresql-{MAJOR}", "base-files", "base-passwd", "bash", "dash", "coreutils", "findutils", "grep", "sed", "gzip", "hostname",
@@ -60,10 +62,21 @@ def settle(root):
 def from_conda(major):
     """Its programs look for sockets in /tmp: they are told where else."""
     prefix, sockets = f"/usr/lib/postgresql/{major}", "/var/run/postgresql"
+    share = f"usr/share/postgresql/{major}"
+
+    def settle_conda(root):
+        """With the official image's paths: pg_wrapper comes first in PATH, and the sample configuration is a link."""
+        shutil.copytree(os.path.join(root, "debian/usr"), os.path.join(root, "usr"), symlinks=True, dirs_exist_ok=True)
+        standin.prune(root, PRUNED[:2])
+        os.renames(os.path.join(root, prefix[1:], "share"), os.path.join(root, share))
+        os.rename(os.path.join(root, share, SAMPLE), os.path.join(root, "usr/share/postgresql", SAMPLE))
+        standin.links(root, {f"{prefix[1:]}/share": f"/{share}", f"{share}/{SAMPLE}": f"../{SAMPLE}"})
+        settle_any(root, f"usr/share/postgresql/{SAMPLE}", unix_socket_directories=sockets)
+
     return conda_image.Server(
         f"postgres-{major}", f"postgres:{major}", (f"postgresql={major}", f"libpq={major}"), prefix, config(major, PGHOST=sockets), OWNERS,
-        lambda root: settle_any(root, f"{prefix[1:]}/share/postgresql.conf.sample", unix_socket_directories=sockets), (__file__, ENTRY),
-        ("lib/pgxs", "lib/bitcode", "bin/ecpg", "bin/pg_config", "lib/libecpg*", "lib/libpgtypes*"))
+        settle_conda, (__file__, ENTRY),
+        ("lib/pgxs", "lib/bitcode", "bin/ecpg", "bin/pg_config", "lib/libecpg*", "lib/libpgtypes*"), ("postgresql-client-common", "perl-base"))
 
 
 OWNERS = {name: (999, 999) for name in ("/var/lib/postgresql", "/var/lib/postgresql/data", "/run/postgresql")}

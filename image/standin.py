@@ -45,17 +45,17 @@ def apt(folder, *args):
                *args, timeout=1200)
 
 
-def fetch(standin, folder, fresh):
-    """The .deb files, from the cache when they are there. Versions that apt no longer names stay unused."""
+def fetch(standin, folder, fresh, options=()):
+    """The .deb files, from the cache when they are there. Versions that apt no longer names stay unused. `options` are apt's."""
     if fresh:
         shutil.rmtree(folder, ignore_errors=True)
     os.makedirs(folder, exist_ok=True)
     with tempfile.TemporaryDirectory() as empty:  # apt lists only what its folder does not have
-        lines = apt(empty, "--print-uris", "install", *standin.packages).splitlines()
+        lines = apt(empty, *options, "--print-uris", "install", *standin.packages).splitlines()
     names = sorted(line.split()[1] for line in lines if line.startswith("'"))
     debs = [os.path.join(folder, n) for n in names]
     if not all(map(os.path.exists, debs)):
-        apt(folder, "--download-only", "install", *standin.packages)
+        apt(folder, *options, "--download-only", "install", *standin.packages)
     return [d for d in debs if not os.path.basename(d).startswith(standin.left_out)]
 
 

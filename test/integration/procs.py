@@ -142,6 +142,14 @@ def cpu_seconds(pid):
     return sum(cpu_seconds_by_thread(pid).values(), 0.0)
 
 
+OPEN_FILES = 1024  # the soft limit under containerd 2 and systemd
+
+
+def limited(argv):
+    """That command with the platform's limit of open files."""
+    return ["/usr/bin/prlimit", f"--nofile={OPEN_FILES}:", "--", *argv]
+
+
 class Proc:
     """A program that we started. Dies with us (parent death signal), whatever happens to us."""
 

@@ -122,7 +122,7 @@ class Beside:
         env = {"PATH": PATH, "LANG": "C.UTF-8", "ERL_EPMD_PORT": str(self.servers.epmd_port), "ERL_EPMD_ADDRESS": LOOPBACK,
                "ERL_CRASH_DUMP": "/dev/null", "RABBITMQ_LOGS": "-", "RABBITMQ_CONF_ENV_FILE": "/nowhere", "SECRET_OF_ANOTHER": "geheim",
                "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": f"-start_epmd false {self.ERL_ARGS}", **self.env}
-        self.shim = procs.Proc("shim", argv, self.shim_log, scratch=self.scratch, env=env)
+        self.shim = procs.Proc("shim", procs.limited(argv), self.shim_log, scratch=self.scratch, env=env)
         wait("the shim listens", lambda: os.path.exists(self.socket))
 
     def start_agent(self):
@@ -130,8 +130,8 @@ class Beside:
         # A home of its own: root's is closed to it, and `mainstay` looks there for contexts.
         env = {**{k: v for k, v in os.environ.items() if not k.startswith("MAINSTAY_")}, "HOME": self.home, "XDG_STATE_HOME": self.home}
         with open(self.out, "ab") as out:
-            self.agent = procs.Proc("agent", [*self.agent_wrapper, self.programs[0], "agent", "--config", self.config_file], self.agent_log, user=self.user,
-                                    scratch=self.scratch, env=env, stdout=out)
+            self.agent = procs.Proc("agent", procs.limited([*self.agent_wrapper, self.programs[0], "agent", "--config", self.config_file]), self.agent_log,
+                                    user=self.user, scratch=self.scratch, env=env, stdout=out)
 
     def close(self):
         for p in (self.agent, self.shim):

@@ -58,7 +58,7 @@ class RedisMember(Member):
             argv += ["--log", self.pg_log]
         if c.user:
             argv += ["--user", c.user]
-        self.shim = procs.Proc(f"{self.name}/shim", argv, self.shim_log, scratch=c.scratch, env=c.environment(), **self.outputs("shim"))
+        self.shim = procs.Proc(f"{self.name}/shim", procs.limited(argv), self.shim_log, scratch=c.scratch, env=c.environment(), **self.outputs("shim"))
 
     def server_pid(self):
         if not self.shim or not self.shim.running():

@@ -1,6 +1,7 @@
 """One node of the bed: containerd, kubelet and kube-proxy in the node's namespace, with folders, socket and cgroup of their own."""
 import json
 import os
+import resource
 import shutil
 import signal
 import time
@@ -29,6 +30,9 @@ sandbox_image = "docker.io/mainstay/pause:1"
 [plugins."io.containerd.grpc.v1.cri".cni]
 bin_dir = "/usr/lib/cni"
 conf_dir = "{dir}/cni"
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+runtime_type = "io.containerd.runc.v2"
+base_runtime_spec = "{dir}/runtime.json"
 """
 
 KUBELET = """apiVersion: kubelet.config.k8s.io/v1beta1
@@ -78,6 +82,14 @@ def unit(part, node):
     return f"{part}-{node.name}"
 
 
+def _runtime_spec():
+    """containerd's default, with the soft limit of open files that pods get since its version 2."""
+    spec = json.loads(shell.run(["ctr", "oci", "spec"]))
+    spec["process"]["rlimits"] = [{"type": "RLIMIT_NOFILE", "soft": procs.OPEN_FILES, "hard": resource.getrlimit(resource.RLIMIT_NOFILE)[1]}]
+    spec["mounts"] = [mount for mount in spec["mounts"] if mount["destination"] != "/run"]  # as the CRI plugin does
+    return json.dumps(spec)
+
+
 def configure(bed, node):
     """Writes the node's configuration files."""
     for folder in (node.dir, node.kubelet_dir(), os.path.join(node.dir, "cni"), node.run):
@@ -86,7 +98,7 @@ def configure(bed, node):
     values = {"dir": node.dir, "run": node.run, "socket": node.socket, "address": node.address, "name": node.name, "bed": bed.dir,
               "pki": bed.pki, "cgroup": node.cgroup, "dns": layout.DNS_ADDRESS, "pods": layout.POD_RANGE}
     texts = {"containerd.toml": CONTAINERD.format(**values), "kubelet.yaml": KUBELET.format(**values),
-             "proxy.yaml": PROXY.format(**values), "resolv.conf": "nameserver 127.0.0.1\n",
+             "proxy.yaml": PROXY.format(**values), "resolv.conf": "nameserver 127.0.0.1\n", "runtime.json": _runtime_spec(),
              "cni/10-bed.conflist": json.dumps({"cniVersion": "0.4.0", "name": "bed", "plugins": [{
                  "type": "bridge", "bridge": "cni0", "isGateway": True, "ipMasq": False, "hairpinMode": True,
                  "ipam": {"type": "host-local", "dataDir": f"{node.run}/addresses", "ranges": [[{"subnet": node.pods}]],

@@ -102,7 +102,7 @@ class Member:
             argv += ["--log", self.pg_log]
         if c.user:
             argv += ["--user", c.user]
-        self.shim = procs.Proc(f"{self.name}/shim", argv, self.shim_log, scratch=c.scratch, env=c.environment(), **self.outputs("shim"))
+        self.shim = procs.Proc(f"{self.name}/shim", procs.limited(argv), self.shim_log, scratch=c.scratch, env=c.environment(), **self.outputs("shim"))
 
     def programs(self):
         return ["--bin-dir", PG_BIN]
@@ -110,7 +110,7 @@ class Member:
     def start_agent(self):
         c = self.cluster
         self.write_config()
-        self.agent = procs.Proc(f"{self.name}/agent", [os.path.join(self.bin or c.bin, "mainstay"), "agent", "--config", self.config_file],
+        self.agent = procs.Proc(f"{self.name}/agent", procs.limited([os.path.join(self.bin or c.bin, "mainstay"), "agent", "--config", self.config_file]),
                                 self.agent_log, user=c.user, scratch=c.scratch, env=c.environment(), **self.outputs("agent"))
 
     def outputs(self, _program):
