@@ -89,7 +89,7 @@ class Secret:
 
     def is_served(self, port, request=b""):
         with open(self.path("tls.crt"), encoding="utf-8") as f:
-            return served(port, request) == f.read()
+            return f.read().startswith(served(port, request))  # its chain may follow
 
     def config(self):
         return {"ca": self.path("ca.crt"), "cert": self.path("tls.crt"), "key": self.path("tls.key")}

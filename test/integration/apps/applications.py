@@ -57,6 +57,7 @@ class Application:
     commands: Callable[[], dict[str, list[str]]]  # by role: serve, and perhaps migrate and work. It fetches what they need
     visitor: type[Visitor] = Visitor
     stored: str = "SELECT token FROM orders"  # of PostgreSQL's; "": it only reads
+    extensions: tuple[str, ...] = ()
     caches_rows: bool = False  # so it must restart after a restore
 
 
@@ -128,6 +129,7 @@ APPLICATIONS = {application.name: application for application in (
     Application("pgx", "pgx 5.14, transactions", "postgresql", pgx("transaction")),
     Application("pgx_copy", "pgx 5.14, `CopyFrom`", "postgresql", pgx("copy")),
     Application("pgx_reports", "pgx 5.14, reports", "postgresql", pgx("report"), stored=""),
+    Application("pgx_places", "pgx 5.14, PostGIS", "postgresql", pgx("place"), extensions=("postgis", "vector")),
     Application("hibernate", "Hibernate", "postgresql", hibernate),
     Application("prisma", "Prisma", "postgresql", prisma),
     Application("synapse", "Synapse", "postgresql", synapse, MatrixUser, caches_rows=True,

@@ -6,8 +6,10 @@ import re
 import secrets
 import time
 
+import pki
 import procs
 from apps import manual
+from apps.issuers import Issuer
 from harness import BOUND, Failure, wait
 from networks import NAME, inside
 from throttled_volumes import ThrottledVolumes
@@ -19,7 +21,9 @@ PLANNED, CRASH = "switchover", "crash"
 class Bed:
     """EVENTS has each event's heading in the manual's tables. An event is the method of that name with underscores; it gets its Period."""
     EVENTS = {"deployment": "migration", "switchover": PLANNED, "crash": CRASH, "dead node": CRASH, "rolling upgrade": PLANNED, "new password": "new password"}
+    ISSUERS = ("",)  # of the servers' certificate; "": each has its member's
     route_of_migrations = ""
+    kubernetes = False
 
     def __init__(self, life, deployments, stack):
         self.life, self.deployments, self.stack = life, deployments, stack
@@ -73,6 +77,14 @@ class MachinesBed(Bed):
         for m in cluster.members:
             self.volumes.add(str(pathlib.Path(m.data_dir).parent), cluster.user, 2 << 30)
             m.overrides["listen/http"] = f"0.0.0.0:{m.http_port}"
+        self.issued = None
+        if self.life.issuer:  # as in a chart, all servers have one Secret
+            self.issuer = Issuer(self.life.issuer, pathlib.Path(self.scratch.path, "issuer"), f"server.{cluster.name}.mainstay")
+            self.issued = pki.Secret(str(pathlib.Path(cluster.secrets, "server-tls")), cluster.own)
+            self.issued.write(self.issuer.issue())
+            for m in cluster.members:
+                m.overrides["tls/database"] = False
+                self.serve_issued(m, self.issued.config())
 
     def start_route_to_primary(self, page):
         port = self.start_haproxy(page, {m.name: (m.address, m.pg_port, m.http_port) for m in self.c.members})
@@ -131,7 +143,14 @@ class MachinesBed(Bed):
     def renewed_certificate(self, _period):
         for m in self.c.members:
             m.secret.write(self.c.authority.issue(m.secret.folder, m.name, NAME))
+        if self.issued:
+            self.issued.write(self.issuer.issue())
         self.wait_renewed()
+
+    def wait_served(self, port_of, request=b""):
+        for m in self.c.members:
+            with m.inside():
+                self.c.wait(f"{m.name} serves its new certificate", lambda m=m: (self.issued or m.secret).is_served(port_of(m), request), BOUND, 0.5)
 
     def slow_disks(self, _period):
         self.volumes.limit(SLOW_IOPS, SLOW_BYTES)

@@ -2,11 +2,16 @@
 import os
 import pathlib
 import secrets
+import unittest
 
+import caches
+import conda
 import pki
 import psycopg2
 import upgrade_cluster
+import versions
 from apps.bed import PLANNED, MachinesBed
+from apps.issuers import Issuer
 from archive_case import ArchivingCluster, ArchivingMember
 from harness import BOUND, PG_BIN
 from networks import NAME, InNetwork, MachinesCluster
@@ -17,6 +22,14 @@ POOLS = {"transaction": {}, "session": {"mode": "session"}, "replicas": {"target
 FORMER_MAJOR = str(int(upgrade_cluster.NEWEST) - 1)
 NEW_SETTINGS = ("postgresql/session_pools", "postgresql/replica_pools")  # which the released agent refuses
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
+
+
+def with_extensions(major):
+    """The programs of a server that has PostGIS and pgvector."""
+    at = os.path.join(versions.CACHE, f"postgresql-{major}-extensions")
+    if problem := caches.fill_once(at, lambda: conda.install(at, f"postgresql={major}", "postgis", "pgvector")):
+        raise unittest.SkipTest(f"PostGIS and pgvector for PostgreSQL {major}: {problem}")
+    return f"{at}/bin"
 
 
 class Machine(InNetwork, ArchivingMember, UpgradeMember):
@@ -32,11 +45,12 @@ class Machines(MachinesCluster, ArchivingCluster):
 
 class PostgresqlBed(MachinesBed):
     EVENTS = {**MachinesBed.EVENTS, "major upgrade": PLANNED}
+    ISSUERS = ("", *Issuer.KINDS)
 
     def __init__(self, life, deployments, stack):
         super().__init__(life, deployments, stack)
-        upgrades = "major upgrade" in life.events
-        self.majors = [upgrade_cluster.bin_dir(major) for major in (FORMER_MAJOR, upgrade_cluster.NEWEST)] if upgrades else [PG_BIN]
+        programs = with_extensions if any(d.application.extensions for d in deployments) else upgrade_cluster.bin_dir
+        self.majors = [programs(major) for major in [FORMER_MAJOR] * ("major upgrade" in life.events) + [upgrade_cluster.NEWEST]]
         c = Machines(3, build=life.build, storage="directory", interval="24h")
         self.pools = {route: Pool(c, f"pool-{route}", members=[f"{m.address}:{m.pg_port}" for m in c.members], **POOLS[route])
                       for route in {d.route for d in deployments} & POOLS.keys()}
@@ -44,14 +58,15 @@ class PostgresqlBed(MachinesBed):
         c.bin_dir = self.majors[0]
         c.overrides.update({"postgresql/listen_addresses": "*", "upgrade/start": "manual",
                             "postgresql/users": [{"name": name, "password_file": self.write_password(name)} for name in self.passwords],
-                            "postgresql/databases": [{"name": name, "owner": name, "encoding": "UTF8", "locale": "C"} for name in self.passwords]})
+                            "postgresql/databases": [{"name": d.name, "owner": d.name, "encoding": "UTF8", "locale": "C", "extensions": [*d.application.extensions]}
+                                                     for d in deployments]})
         self.withheld = {name: c.overrides.pop(name) for name in NEW_SETTINGS if life.released and name in c.overrides}
         c.start().prepare()
         self.primary()
-        self.secret = pki.Secret(os.path.join(c.secrets, "pool-tls"), c.own)
-        self.secret.write(c.authority.issue(self.secret.folder, "pool", NAME))
+        self.secret = self.issued or pki.Secret(os.path.join(c.secrets, "pool-tls"), c.own)
+        self.issue_for_pools()
         for pool in self.pools.values():
-            pool.configure(tls=self.secret.config())
+            pool.configure(tls={key: path for key, path in self.secret.config().items() if os.path.exists(path)})
             pool.start()
             stack.callback(pool.close)
         self.ports = {"direct": self.start_route_to_primary("ENDPOINTS.md"), **{route: pool.port for route, pool in self.pools.items()}}
@@ -73,13 +88,20 @@ class PostgresqlBed(MachinesBed):
         self.c.wait("all members accept the passwords", lambda: all(accepted(m, name) for m in self.c.members for name in self.passwords), BOUND, 0.5,
                     ignoring=psycopg2.OperationalError)
 
+    def issue_for_pools(self):
+        if not self.issued:
+            self.secret.write(self.c.authority.issue(self.secret.folder, "pool", NAME))
+
     def wait_renewed(self):
-        self.secret.write(self.c.authority.issue(self.secret.folder, "pool", NAME))
+        self.issue_for_pools()
         for pool in self.pools.values():
             self.c.wait(f"{pool.name} serves its new certificate", lambda pool=pool: self.secret.is_served(pool.port, SSL_REQUEST), BOUND, 0.5)
-        for m in self.c.members:
-            with m.inside():
-                self.c.wait(f"{m.name} serves its new certificate", lambda m=m: m.secret.is_served(m.pg_port, SSL_REQUEST), BOUND, 0.5)
+        self.wait_served(lambda m: m.pg_port, SSL_REQUEST)
+
+    @staticmethod
+    def serve_issued(member, files):
+        own = {"ssl": "on", "ssl_cert_file": files["cert"], "ssl_key_file": files["key"]}
+        member.overrides.update({f"postgresql/parameters/{name}": value for name, value in own.items()})
 
     def login(self, name, route):
         return {"USER": name, "PASSWORD": self.passwords[name], "HOST": "127.0.0.1", "PORT": self.ports[route], "DB": name}

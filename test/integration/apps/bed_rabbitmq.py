@@ -1,12 +1,15 @@
-"""RabbitMQ on loopback, with HAProxy as the route `broker`."""
+"""RabbitMQ with a network for each node, and HAProxy as the route `broker`."""
 import os
 import secrets
 import signal
+import subprocess
 
 import procs
 from apps.bed import CRASH, Bed
 from harness import BOUND
-from harness.rabbitmq import BOOT_BOUND, RabbitAgents, wait
+from harness.rabbitmq import BOOT_BOUND, wait
+from networks import inside
+from rabbit_net import NetAgents
 from rabbit_servers import free_ports
 
 
@@ -17,11 +20,13 @@ class RabbitmqBed(Bed):
         super().__init__(life, deployments, stack)
         self.scratch = procs.Scratch(prefix="mainstay-rabbit-")
         stack.callback(self.scratch.close)
-        self.agents = RabbitAgents(self.scratch)
+        self.agents = NetAgents(self.scratch)
         stack.callback(self.agents.close)
+        stack.enter_context(inside(self.agents.switch.pid))
         self.pods, self.current = self.agents.pods, self.programs(life.build, "current")
         for pod in self.pods:
             pod.programs = self.programs(life.released, "released") if life.released else self.current
+            pod.overrides["listen/http"] = f"0.0.0.0:{pod.http_port}"
             pod.add_user_at_boot()
         self.agents.start()
         self.agents.wait_healthy()
@@ -44,8 +49,9 @@ class RabbitmqBed(Bed):
         return {"USER": name, "PASSWORD": self.passwords[name], "HOST": "127.0.0.1", "PORT": self.port}
 
     def status(self):
-        code, text = next(pod for pod in self.pods if pod.agent.running() and not pod.agent.stopped).check()
-        return [text] if code else []
+        pod = next((pod for pod in self.pods if pod.agent.running()), self.pods[0])
+        answer = subprocess.run([pod.programs[0], "status", "--check=all", "--config", pod.config_file], capture_output=True, text=True, timeout=30, check=False)
+        return [" ".join((answer.stdout + answer.stderr).split())] if answer.returncode else []
 
     def describe(self):
         return "".join(pod.tail(1500) for pod in self.pods)
@@ -58,17 +64,13 @@ class RabbitmqBed(Bed):
         os.kill(self.victim().beam(), signal.SIGKILL)
 
     def dead_node(self, _period):
-        """It stands still, so its connections stay open and silent."""
-        pod = self.victim()
+        """No packet comes from there any more, not even a reset."""
+        pod, switch = self.victim(), self.agents.switch
         pids = [pod.agent.pid, *procs.tree(pod.shim.pid)]
-        pod.agent.stopped = True
-        procs.send(pids, signal.SIGSTOP)
-
-        def boot():
-            procs.send(pids, signal.SIGKILL)
-            wait("its processes are gone", lambda: not (pod.agent.running() or pod.shim.running() or any(map(procs.alive, pids))), BOUND)
-            pod.start()
-        self.repairs.append(boot)
+        switch.cut(pod.name)
+        procs.send(pids, signal.SIGKILL)
+        wait("its processes are gone", lambda: not (pod.agent.running() or pod.shim.running() or any(map(procs.alive, pids))), BOUND)
+        self.repairs += [lambda: switch.mend(pod.name), pod.start]
 
     def rolling_upgrade(self, _period):
         for pod in reversed(self.pods):

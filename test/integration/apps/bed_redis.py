@@ -3,21 +3,28 @@ import pathlib
 import secrets
 import shutil
 
-from apps.bed import MachinesBed
+from apps.bed import CRASH, MachinesBed
+from apps.issuers import Issuer
 from harness import BOUND
 from networks import InNetwork, MachinesCluster
 from redis_archive import RecordingCluster, RecordingMember, to_text
 from redis_load import APP, PASSWORD
 
 TLS_PORT = 16379
-# After a crash, `status` is right to report what the clients may have lost.
-TRUE_AFTER_A_CRASH = "nobody has accepted that loss"
+
+
+def without_losses_of_crashes(life, alarms):
+    """After a crash, `status` is right to report what the clients may have lost."""
+    crashed = any(period.heading == CRASH for period in life.periods)
+    return [text for text in alarms if not (crashed and "nobody has accepted that loss" in text)]
 
 
 class Machine(InNetwork, RecordingMember):
     def config(self):
         out = super().config()
-        out["redis"].update(sentinel_listen=f"{self.address}:{self.sentinel_port}", tls_port=TLS_PORT)
+        out["redis"]["sentinel_listen"] = f"{self.address}:{self.sentinel_port}"
+        if "tls-port" not in self.parameters:
+            out["redis"]["tls_port"] = TLS_PORT
         return out
 
 
@@ -26,6 +33,8 @@ class Machines(MachinesCluster, RecordingCluster):
 
 
 class RedisBed(MachinesBed):
+    ISSUERS = ("", *(kind for kind in Issuer.KINDS if kind != "ACME"))  # the chart needs ca.crt
+
     def __init__(self, life, deployments, stack):
         super().__init__(life, deployments, stack)
         self.prepare(c := Machines(3, build=life.build, profile="default"))
@@ -51,13 +60,16 @@ class RedisBed(MachinesBed):
         return self.c.wait_primary().ask("LRANGE", name, "0", "-1", timeout=BOUND)
 
     def false_alarms(self):
-        crashed = any(period.heading == "crash" for period in self.life.periods)
-        return [text for text in self.status() if not (crashed and TRUE_AFTER_A_CRASH in text)]
+        return without_losses_of_crashes(self.life, self.status())
 
     def wait_renewed(self):
-        for m in self.c.members:
-            with m.inside():
-                self.c.wait(f"{m.name} serves its new certificate", lambda m=m: m.secret.is_served(TLS_PORT), BOUND, 0.5)
+        self.wait_served(lambda _: TLS_PORT)
+
+    @staticmethod
+    def serve_issued(member, files):
+        member.parameters.update({"tls-port": str(TLS_PORT), "tls-cert-file": files["cert"], "tls-key-file": files["key"], "tls-ca-cert-file": files["ca"],
+                                  "tls-auth-clients": "no"})
+        member.overrides["silence"] = ["redis.shared-ca"]  # as docs/ENCRYPTION.md says for a CA that signs nothing else
 
     # ---- events ----
     def new_password(self, _period):

@@ -21,9 +21,9 @@ START_TIMEOUT = 120
 
 
 class Deployment:
-    def __init__(self, application, route, commands):
-        self.application, self.route, self.commands = application, route, commands
-        self.name, self.entry = f"{application.name}_{route}", manual.Entry(application.row)
+    def __init__(self, application, route, kubernetes):
+        self.application, self.route, self.commands = application, route, application.commands()
+        self.name, self.entry = f"{application.name}_{route}", manual.Entry(application.row, kubernetes=kubernetes)
         self.record, self.release, self.processes = judge.Record(), 0, {}
         self.tokens, self.stopping, self.threads = itertools.count(), threading.Event(), []
         self.gates = [threading.Lock() for _ in range(VISITORS + 1)]  # one for each visitor, and the supervisor's

@@ -10,9 +10,10 @@ import shutil
 import threading
 import time
 
-import disks
+import procs
 from apps import judge, manual
 from apps.applications import APPLICATIONS
+from apps.bed import Bed
 from apps.bed_postgresql import PostgresqlBed
 from apps.bed_rabbitmq import RabbitmqBed
 from apps.bed_redis import RedisBed
@@ -38,24 +39,24 @@ class Life:
     released: str = ""  # the build that a life with a rolling upgrade begins on
     applications: list[tuple[str, str]] = dataclasses.field(default_factory=list)  # with their routes
     events: list[str] = dataclasses.field(default_factory=list)
+    bed: type[Bed] | None = None
 
     def __post_init__(self):
         """Draws what was not given."""
         self.random, self.periods, self.samples = random.Random(f"{self.engine} {self.seed}"), [], []
+        self.bed = self.bed or BEDS[self.engine]
         possible = choices(self.engine)
         applications = self.random.sample(possible, min(APPLICATIONS_IN_A_LIFE, len(possible)))
-        events = self.random.sample(sorted(BEDS[self.engine].EVENTS), EVENTS_IN_A_LIFE)
-        self.open_files = self.random.choice([1024, 1024, 1024, None])  # containerd 2's soft limit, or the most that this machine gives
+        events = self.random.sample(sorted(self.bed.EVENTS), EVENTS_IN_A_LIFE)
+        self.open_files = self.random.choice([procs.OPEN_FILES] * 3 + [resource.getrlimit(resource.RLIMIT_NOFILE)[1]])
+        self.issuer = self.random.choice(self.bed.ISSUERS)
         self.applications, self.events = self.applications or applications, self.events or events
         if "rolling upgrade" not in self.events:
             self.released = ""
 
     def __str__(self):
-        return f"{self.engine}, seed {self.seed}: {', '.join(f'{name} on {route}' for name, route in self.applications)}; through {', '.join(self.events)}"
-
-    def limit_open_files(self):
-        hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-        resource.setrlimit(resource.RLIMIT_NOFILE, (self.open_files or hard, hard))
+        return (f"{self.engine}, seed {self.seed}: {', '.join(f'{name} on {route}' for name, route in self.applications)}; through {', '.join(self.events)}; "
+                f"{self.open_files} open files, issuer: {self.issuer or 'none'}")
 
     def watch_status(self, bed, ended):
         while not ended.wait(1):
@@ -120,13 +121,12 @@ class Life:
         say(f"logs: {to}")
 
     def run(self):
-        """Returns the findings. It changes this process' mounts, cgroup and limits, so give each life a process of its own."""
-        disks.private_mounts()
-        deployments = [Deployment(APPLICATIONS[name], route, APPLICATIONS[name].commands()) for name, route in self.applications]
-        self.limit_open_files()
+        """Returns the findings. On machines it needs private mounts and changes this process' cgroup, so give each life a process of its own."""
+        deployments = [Deployment(APPLICATIONS[name], route, self.bed.kubernetes) for name, route in self.applications]
+        procs.OPEN_FILES = self.open_files
         found, ended = [], threading.Event()
         with contextlib.ExitStack() as stack:
-            bed = BEDS[self.engine](self, deployments, stack)
+            bed = self.bed(self, deployments, stack)
             watcher = bed.threads.submit(self.watch_status, bed, ended)
             stack.callback(ended.set)
             for d in deployments:

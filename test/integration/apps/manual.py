@@ -31,19 +31,20 @@ def rows(text):
 class Entry:
     """What the page says about one application."""
 
-    def __init__(self, beginning, text=None):
+    def __init__(self, beginning, text=None, kubernetes=False):
+        self.kubernetes = kubernetes
         self.all = list(rows(text or PAGE.read_text(encoding="utf-8")))
         found = [row for row in self.all if row.get("application", "").startswith(beginning)]
         if len(found) != 1:
             raise LookupError(f"{PAGE} must have one row that begins with '{beginning}', and has {len(found)}")
         self.row = found[0]
-        self.routes, self.url = code(self.row["routes"]), code(self.row["connection string"])[0]
+        self.routes, self.url = code(self.row["routes"]), "".join(code(" ".join(self.sentences("connection string", ""))))
 
     def sentences(self, heading, route):
-        """Of that cell. One that begins with routes holds only for those."""
+        """Of that cell. One that begins with routes, or with Kubernetes, holds only there."""
         for sentence in re.split(r"(?<=\.) ", self.row.get(heading, "")):
-            routes, rest = re.fullmatch(r"(?:On ((?:`\w+`(?: and |, )?)+):)?(.*)", sentence).groups()
-            if not routes or route in code(routes):
+            where, rest = re.fullmatch(r"(?:[OI]n ((?:`\w+`|(?:in )?Kubernetes| and |, )+):)?(.*)", sentence).groups()
+            if not where or route in code(where) or (self.kubernetes and "Kubernetes" in where):
                 yield rest
 
     def settings(self, route):

@@ -20,6 +20,7 @@ sys.path[0] = str(pathlib.Path(__file__).resolve().parents[1])
 
 import caches
 import client_libraries
+import disks
 import pgbouncer
 import procs
 import versions
@@ -67,6 +68,7 @@ def live(parser, o):
     life = Life(o.seed, o.engine, o.build, o.released and build_of(o.released), applications, events)
     print(life, flush=True)
     procs.unwind_on_signals()
+    disks.private_mounts()
     try:
         found = life.run()
     except unittest.SkipTest as missing:

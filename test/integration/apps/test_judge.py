@@ -18,7 +18,7 @@ PAGE = """
 
 | application | routes | connection string | settings | switchover | crash |
 |---|---|---|---|---|---|
-| Shop 1 | `direct`, `pool` | `db://HOST` | `a=1`. On `pool`: `b=2` | On `direct`: `closed`. A job can run twice. | Its worker exits. |
+| Shop 1 | `direct`, `pool` | `db://HOST`. In Kubernetes: `?w=3` | `a=1`. On `pool` and in Kubernetes: `b=2` | On `direct`: `closed`. A job can run twice. | Its worker exits. |
 """
 PERIODS = [Period("start", "", 0, 100), Period("switchover", "switchover", 100, 200), Period("dead node", "crash", 200, 300),
            Period("restore", "", 300, 400, rewound=(310, 320))]
@@ -67,6 +67,10 @@ class Page(unittest.TestCase):
     def test_the_settings_are_the_rows(self):
         entry = manual.Entry("Shop", PAGE)
         self.assertEqual((entry.routes, entry.url, entry.settings("pool"), entry.settings("direct")), (["direct", "pool"], "db://HOST", "a=1, b=2", "a=1"))
+
+    def test_kubernetes_has_settings_of_its_own(self):
+        entry = manual.Entry("Shop", PAGE, kubernetes=True)
+        self.assertEqual((entry.url, entry.settings("direct")), ("db://HOST?w=3", "a=1, b=2"))
 
     def test_it_has_a_row_for_each_application_and_for_no_other(self):
         rows = [row["application"] for row in manual.rows(manual.PAGE.read_text(encoding="utf-8")) if "application" in row]

@@ -14,7 +14,8 @@ from django.core.wsgi import get_wsgi_application
 from gunicorn.app import wsgiapp
 
 url = urllib.parse.urlsplit(os.environ["URL"])
-database = {"ENGINE": "django.db.backends.postgresql", "NAME": url.path[1:], "USER": url.username, "PASSWORD": url.password, "HOST": url.hostname, "PORT": url.port}
+database = {"ENGINE": "django.db.backends.postgresql", "NAME": url.path[1:], "USER": url.username, "PASSWORD": url.password, "HOST": url.hostname, "PORT": url.port,
+            "OPTIONS": dict(urllib.parse.parse_qsl(url.query))}
 if not settings.configured:
     settings.configure(SECRET_KEY="shop", ALLOWED_HOSTS=["*"], ROOT_URLCONF="shop.views", MIGRATION_MODULES={"shop": "shop_migrations"},
                        DEFAULT_AUTO_FIELD="django.db.models.BigAutoField", INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes", "shop"],
