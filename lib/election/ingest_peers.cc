@@ -115,7 +115,8 @@ void IngestFreezeAsked(Context& c, const FreezeAsked& e) {
   s.following_epoch = 0;
   // Let the candidate finish. If this member began its own freeze now, they could void each other forever.
   // An administrator's failover does not wait: the blocked attempts of four others would leave it no turn.
-  if (e.from != c.set().self.name && c.now >= s.forced_until)
+  // But it does wait for another such failover.
+  if (e.from != c.set().self.name && (c.now >= s.forced_until || e.cause == Cause::kForced))
     s.next_attempt = std::max(s.next_attempt, c.now + c.set().freeze_wait * 2);
   if (again && s.saved.promised_to == m.promised_to) {
     c.out.push_back(AnswerFreeze{e.from, Answer(c, e, true, "")});

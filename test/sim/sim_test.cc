@@ -225,6 +225,7 @@ constexpr std::pair<const char*, uint64_t> kRealStorageSeeds[] = {
      97330801},  // after an unclean stop in a switchover, the successor did not wait for the former holder
     {"upgrades", 97470286},  // the checker relied on a member whose hold had just ended
     {"alone", 97511015},     // a member with a later epoch and former data stayed out, and later opened them
+    {"swarm", 99001694},     // failovers that were asked of several members voided each other without a pause
     {"upgrades", 94470602},  // the checker remembered an epoch of which no trace was left
     {"volatile", 74031119},  // the checker expected a takeover with data that are not known to be whole
     {"everything", 54000060},  // in async, a bootstrap that had never opened became a second cluster
