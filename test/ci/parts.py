@@ -57,12 +57,11 @@ def kind(name: str, preset: str = "quick") -> tuple[tuple[str, ...], ...]:
 API_PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kubectl", "helm")
 AGENT = ("mainstay", "mainstay-shim")
 BROWSER = ((DEV, "setup", "--browser"),)
-APPS = ((DEV, "setup", "--apps"),)
 HELM_AND_API = ((DEV, "kube", "build", "--fetch", *API_PROGRAMS),)
 PODS_OF_DEFAULTS = ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres-18", "redis-8.8", "rabbitmq-4.2"))
 FOR_THE_PACKAGE = ((DEV, "setup", "--deb"), build("release", *AGENT), *HELM_AND_API)
 # What suites of the part `long`, and those on another server, need besides the build; by their names, without "integration_".
-TOOLS = {r"page|manual_browser|dashboards_perses": BROWSER, "apps": APPS, r"(helm|alerts|dashboards|conformance_kube)_\w+|grpc_clients": HELM_AND_API}
+TOOLS = {r"page|manual_browser|dashboards_perses": BROWSER, r"(helm|alerts|dashboards|conformance_kube)_\w+|grpc_clients": HELM_AND_API}
 PARTS = {part.name: part for part in (
     Part("format", "clang-format, and the linters of new scripts", 600, ((DEV, "lint", "--format", "--scripts"),), needs=()),
     Part("build", "everything, unoptimised", 2400, (build("quick"),), needs=()),
@@ -89,7 +88,7 @@ PARTS = {part.name: part for part in (
          kind("pods", "release"),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "postgres-18", "redis-8.8")), needs=()),
     Part("faults", "the charts' pods under every fault, on the default versions", 9000, kind("faults", "release"),
-         (*APPS, *PODS_OF_DEFAULTS), needs=()),
+         PODS_OF_DEFAULTS, needs=()),
     Part("platform", "what platforms expect of the charts, rendered and in pods, and every connection against the NetworkPolicies", 2400,
          kind("platform", "release"),
          ((DEV, "kube", "build"), (DEV, "image", "agent", "pause", "postgres", "redis", "postgres-18", "redis-8.8", "rabbitmq-4.2")), needs=()),

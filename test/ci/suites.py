@@ -15,7 +15,7 @@ FIXED = TABLE.with_name("fixed.txt")
 MARKS = ("alone", "bed", "packaging", "ci", "docs")
 ROW = re.compile(rf"([\w:]+) +(debian|own|{parts.SERVERS}) +(<?)(\d+)(\*?) +(<?\d+|\?)(\s.*|)", re.S)
 SHARED: dict[tuple[str, ...], str] = {("setup", "--browser"): "browser", ("setup", "--deb"): "deb", ("kube", "build"): "kubernetes",  # by several parts
-                                      ("setup", "--apps"): "apps", parts.HELM_AND_API[0][1:]: "helm"}
+                                      parts.HELM_AND_API[0][1:]: "helm"}
 IMPORT = re.compile(r"^ *(?:from \.*([\w.]*) )?import (\([^)]*|[\w., ]+)", re.M)
 
 

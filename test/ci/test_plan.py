@@ -184,8 +184,8 @@ class Choice(Scratch):
         self.assertEqual([seconds for seconds, _ in self.plan("helm/x/one.yaml").chosen.values()], [800, 200])
 
     def test_the_parts_with_pods_share_their_preparations(self):
-        for suite, own in (("faults:cluster_redis_1", {"prepare:apps"}), ("sites:cluster_source_Link", set())):
-            self.assertEqual(suites.Table().prepares(suites.Row(suite, "own", 1)).keys(), {"prepare:kubernetes", "prepare:images", *own})
+        for suite in ("faults:cluster_redis_1", "sites:cluster_source_Link"):
+            self.assertEqual(suites.Table().prepares(suites.Row(suite, "own", 1)).keys(), {"prepare:kubernetes", "prepare:images"})
 
     def test_a_suite_of_the_api_server_on_another_version_prepares_both(self):
         row = suites.Row("api:kube_one", "postgresql=18", 1)

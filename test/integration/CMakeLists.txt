@@ -150,8 +150,6 @@ mainstay_script_test(NAME integration_links_postgres COMMAND links/test_postgres
 mainstay_script_test(NAME integration_pool_planned COMMAND pool/test_planned.py -v LABELS long TIMEOUT 900)
 mainstay_script_test(NAME integration_pool_deployments COMMAND pool/test_deployments.py -v LABELS long TIMEOUT 400)
 mainstay_script_test(NAME apps_judge COMMAND apps/test_judge.py -v LABELS unit TIMEOUT 60)
-mainstay_script_test(NAME integration_apps COMMAND apps/run.py --seed 1000 --lives 6 --jobs 2 LABELS long TIMEOUT 1500)
-mainstay_script_test(NAME integration_client_suites COMMAND apps/test_client_suites.py -v LABELS long TIMEOUT 1500)
 mainstay_script_test(NAME integration_pool_kinds COMMAND pool/test_kinds.py -v LABELS long TIMEOUT 400)
 mainstay_script_test(NAME integration_pool_faults COMMAND pool/test_faults.py -v LABELS long TIMEOUT 400)
 mainstay_script_test(NAME integration_pool_access COMMAND pool/test_access.py -v LABELS long TIMEOUT 500)

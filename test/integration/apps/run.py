@@ -41,6 +41,8 @@ def parse():
     parser.add_argument("--released", default="", metavar="COMMIT", help="a life with a rolling upgrade begins on this release, which is built once")
     parser.add_argument("--build", default=procs.find_build() if "MAINSTAY_BUILD" in os.environ else str(ROOT / "build/quick"), help="the build folder to test")
     parser.add_argument("--jobs", type=int, default=1, help="lives at a time")
+    parser.add_argument("--pods", action="store_true", help="instead: a short life on each chart, after ./dev kube build and ./dev image")
+    parser.add_argument("--client-suites", action="store_true", help="instead: the drivers' own tests, on Mainstay and on a plain server")
     parser.add_argument("--inner", action="store_true", help=argparse.SUPPRESS)
     return parser, parser.parse_args()
 
@@ -78,17 +80,29 @@ def live(parser, o):
     return 1 if found else 0
 
 
+def environment(o, engine):
+    server = versions.SERVERS[engine]
+    return {**versions.environment(server, versions.fetch(server, DEFAULT_VERSIONS[engine])), "MAINSTAY_BUILD": o.build}
+
+
 def run_life(o, seed):
     engine = o.engine or TURNS[seed % len(TURNS)]
-    server = versions.SERVERS[engine]
     given = [f"--{name}={value}" for name in ("applications", "events", "released") if (value := getattr(o, name))]
     arguments, began = [f"--engine={engine}", f"--seed={seed}", *given], time.monotonic()
     done = subprocess.run([sys.executable, __file__, "--inner", f"--build={o.build}", *arguments], timeout=LIFE_TIMEOUT, check=False, text=True,
-                          env={**versions.environment(server, versions.fetch(server, DEFAULT_VERSIONS[engine])), "MAINSTAY_BUILD": o.build},
-                          stdout=subprocess.PIPE if o.jobs > 1 else None, stderr=subprocess.STDOUT)
+                          env=environment(o, engine), stdout=subprocess.PIPE if o.jobs > 1 else None, stderr=subprocess.STDOUT)
     verdict = {0: "passed", CANNOT: "skipped"}.get(done.returncode, "FAILED")
     print(f"{done.stdout or ''}{verdict} in {time.monotonic() - began:.0f} s: ./dev test apps --lives=1 {shlex.join(arguments)}\n", flush=True)
     return verdict
+
+
+def run_script(o, script, case):
+    """Its test for each engine, in a process that has the default version of that server."""
+    statuses = []
+    for engine in [o.engine] if o.engine else DEFAULT_VERSIONS:
+        argv = [sys.executable, "-B", ROOT / script, "-v", f"{case}.test_{engine}"]
+        statuses.append(subprocess.run(argv, env=environment(o, engine), timeout=LIFE_TIMEOUT, check=False).returncode)
+    return min(filter(None, statuses), default=0)
 
 
 def main():
@@ -102,6 +116,10 @@ def main():
         return CANNOT
     try:
         pgbouncer.fetch()
+        if o.pods:
+            return run_script(o, "test/cluster/apps_pods.py", "Lives")
+        if o.client_suites:
+            return run_script(o, "test/integration/apps/client_suites.py", "ClientSuites")
         if o.released:
             build_of(o.released)
         with concurrent.futures.ThreadPoolExecutor(o.jobs) as pool:

@@ -14,7 +14,6 @@ sys.path[0] = str(pathlib.Path(__file__).resolve().parents[1])
 
 import client_libraries
 import disks
-import pgbouncer
 import procs
 import rabbit_servers
 import redis_servers
@@ -95,9 +94,8 @@ class ClientSuites(unittest.TestCase):
             self.assertEqual(plain - passed - EXPECTED.get(route, {}).keys(), set())
         self.life.await_green(bed, "after the driver's tests")
 
-    def test_pgx(self):
+    def test_postgresql(self):
         run = go_tests("github.com/jackc/pgx/v5", "v5.14.1", [".", "pgconn", "pgxpool", "stdlib"])
-        pgbouncer.fetch()
         bed, _ = self.start("postgresql", ["session"], ("hstore", "ltree"))
         primary, data = bed.primary(), bed.c.folder("plain")
         primary.superuser("CREATE DOMAIN uint64 AS numeric(20)", USER)
@@ -118,7 +116,7 @@ class ClientSuites(unittest.TestCase):
         for route, port in bed.ports.items():
             self.compare(bed, route, plain, on(port))
 
-    def test_redis_py(self):
+    def test_redis(self):
         run = redis_py_tests()
         bed, scratch = self.start("redis", ["service"])
         password = bed.passwords[USER]
@@ -126,7 +124,7 @@ class ClientSuites(unittest.TestCase):
         plain, passed = (run(f"redis://{USER}:{password}@127.0.0.1:{port}/0", f"{scratch.path}/{port}.xml") for port in (server.port, bed.port))
         self.compare(bed, "service", plain, passed)
 
-    def test_amqp091_go(self):
+    def test_rabbitmq(self):
         run = go_tests("github.com/rabbitmq/amqp091-go", "v1.17.0", ["."], "-tags=integration")
         bed, scratch = self.start("rabbitmq", ["broker"])
         password, (node,) = bed.passwords[USER], rabbit_servers.Servers(scratch).nodes
