@@ -6,9 +6,10 @@ import struct
 import subprocess
 import time
 
-import client_libraries
 import psycopg2
-from harness import BOUND, main, say
+from harness import BOUND, main, say  # first, since it puts the next ones on the path
+
+import client_libraries
 from pool.pool_case import PoolCase, query, settled
 
 READER = pathlib.Path(__file__).with_name("reader.py")
