@@ -31,6 +31,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import archiving  # noqa: E402
 import marks  # noqa: E402
+import origin  # noqa: E402
 import procs  # noqa: E402
 from demo import Progress  # noqa: E402
 from harness import PG_BIN, Cluster, Failure  # noqa: E402
@@ -315,7 +316,7 @@ def fence_table(fence):
 
 def tables(data):
     m = data["machine"]
-    text = [BEGIN, "", f"Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))}{marks.steal()} "
+    text = [BEGIN, "", f"Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))}{origin.text()} "
             f"with Mainstay {m['mainstay']} and "
             f"PostgreSQL {m['postgresql'].split()[2]}, on {m['cpus']} cores ({m['cpu']}) with {m['memory_gib']} GiB, {m['os']} and kernel {m['kernel']}.", ""]
     outage = {**(data.get("outage") or {}), **(data.get("single") or {})}

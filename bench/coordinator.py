@@ -19,6 +19,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import marks  # noqa: E402
+import origin  # noqa: E402
 import procs  # noqa: E402
 from portbook import PortBook  # noqa: E402
 
@@ -105,7 +106,7 @@ def report(r, load):
             ("list of 100 clusters, ms: median, 99 %", f"{small['p50_ms']:.1f}, {small['p99_ms']:.1f}"),
             (f"list of {large['clusters']} clusters, ms: median, 99 %", f"{large['p50_ms']:.1f}, {large['p99_ms']:.1f}"),
             ("start until every agent has reported, s", f"{r['first_s']:.1f}"), ("the same after kill -9, s", f"{r['again_s']:.1f}")]
-    return [f"Measured {datetime.date.today().isoformat()}{marks.beside(load)}. {r['agents']:,} agents of {r['clusters']:,} clusters sent "
+    return [f"Measured {datetime.date.today().isoformat()}{origin.text(load)}. {r['agents']:,} agents of {r['clusters']:,} clusters sent "
             f"{r['statuses_per_s']:,.0f} statuses a second, and shared {os.cpu_count()} CPUs with the coordinator.", "", "| | |", "|---|---|", *(f"| {a} | {b} |" for a, b in rows), "",
             f"The coordinator opens at most {AT_ONCE} streams at once. In its busiest 0.1 s it opened {r['busiest']}."]
 

@@ -18,6 +18,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import default_servers
 import marks
+import origin
 import node_faults
 import procs
 from disks import private_mounts
@@ -91,7 +92,7 @@ def table(results: "dict[str, dict[str, list[float]]]", runs: int, load: float) 
     def row(name: str, cell: "Callable[[list[float]], str]") -> str:
         return f"| {name} | " + " | ".join(cell(found[name]) for found in results.values()) + " |"
     return "\n".join([
-        f"Measured {datetime.date.today().isoformat()}{marks.beside(load)} with {default_servers.postgresql()}. "
+        f"Measured {datetime.date.today().isoformat()}{origin.text(load)} with {default_servers.postgresql()}. "
         f"Each fault was tried {runs} times. No acknowledged write was lost.", "",
         "| the primary's node | " + " | ".join(results) + " |", "|---" * (len(results) + 1) + "|",
         *(row(name, lambda s: f"{statistics.median(s):.2f} s ({min(s):.2f}-{max(s):.2f})") for name in DEATHS),

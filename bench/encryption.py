@@ -19,6 +19,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import marks
+import origin
 import pki
 import procs
 from harness import PG_BIN, Cluster, Member
@@ -134,7 +135,7 @@ def main() -> int:
     load = os.getloadavg()[0]
     rows = measure(False, o.rounds, budgets) + measure(True, o.rounds, budgets)
     text = "\n".join([
-        BEGIN, "", f"Measured {datetime.date.today()}{marks.beside(load)} on {len(os.sched_getaffinity(0))} cores, as the median and range of {o.rounds} rounds.", "",
+        BEGIN, "", f"Measured {datetime.date.today()}{origin.text(load)} on {len(os.sched_getaffinity(0))} cores, as the median and range of {o.rounds} rounds.", "",
         "| | plain text | TLS | ratio |", "|---|---|---|---|", *rows, "", END])
     print(text)
     if o.write_docs:

@@ -20,6 +20,7 @@ import time
 from typing import Iterator
 
 import marks
+import origin
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TITLES = {"demo": "`./dev demo --tour`, to its first failover", "change": "one file of the slowest library changed, to a linked agent",
@@ -126,7 +127,7 @@ def main() -> None:
         print(text)
         if o.write_docs:
             begin, end = f"<!-- first {half}: begin (written by ./dev bench --first-run --write-docs) -->", f"<!-- first {half}: end -->"
-            method = f"One run on {len(os.sched_getaffinity(0))} cores, measured {datetime.date.today()}."
+            method = f"One run on {len(os.sched_getaffinity(0))} cores, measured {datetime.date.today()}{origin.text()}."
             marks.put(ROOT / "docs" / "BENCHMARKS.md", begin, end, "\n\n".join([begin, text, method, end]))
 
 

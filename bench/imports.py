@@ -17,6 +17,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import default_servers
 import marks
+import origin
 import procs
 import psycopg2
 from harness import APP
@@ -107,7 +108,7 @@ def main() -> int:
             results.append(measure(site, megabytes, o.rate, o.seconds))
     members = "the member" if o.members == 1 else f"{o.members} members"
     text = "\n".join([
-        BEGIN, "", f"Measured {datetime.date.today()}{marks.beside(load)} with {server}, once for each size. The source, {members} and the clients shared "
+        BEGIN, "", f"Measured {datetime.date.today()}{origin.text(load)} with {server}, once for each size. The source, {members} and the clients shared "
         f"{len(os.sched_getaffinity(0))} cores.", "",
         "| MB | s for the copy | agent's peak RSS, MB | transactions a second | s to catch up afterwards | s for `source verify` | s without writes | lost |",
         "|---|---|---|---|---|---|---|---|", *(row for _, row in results), "", END])

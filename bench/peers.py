@@ -25,6 +25,7 @@ sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import default_servers  # noqa: E402
 import marks  # noqa: E402
+import origin  # noqa: E402
 import procs  # noqa: E402
 import scrape  # noqa: E402
 from harness import Cluster  # noqa: E402
@@ -176,7 +177,7 @@ def missed(result):
 
 def table(data):
     """Mainstay's figure / the exporter's. docs/peers.json has those with gzip and without slow_interval, too."""
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}, "
+    text = [BEGIN, "", f"Measured {data['measured']}{origin.text(data['load'])} with {data['server']}, "
             f"{data['tables']} tables and {data['scrapes']} scrapes, {data['pause']} s apart. "
             "Each cell has Mainstay's figure first, then postgres_exporter's.", "", "| | own CPU, ms | server's CPU, ms | median, ms | series | RSS, MiB |", "|---|---|---|---|---|---|"]
     for name in ("all", "same families"):

@@ -2,6 +2,7 @@
 import os
 
 import marks
+import origin
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TEXT_FILE = os.path.join(ROOT, "docs", "BENCHMARKS.md")
@@ -37,7 +38,7 @@ def cell(value: dict, form: str) -> str:
 
 def table(data: dict) -> str:
     tools = sorted(data["result"], key=lambda name: (name != "mainstay", name))
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}. "
+    text = [BEGIN, "", f"Measured {data['measured']}{origin.text(data['load'])} with {data['server']}. "
             f"The database has {data['gigabytes']:.1f} GB and takes {data['rate']} transactions a second. "
             f"Each figure is the median of {data['runs']} runs.", "", "| | " + " | ".join(tools) + " |", "|---" * (len(tools) + 1) + "|"]
     for what, (title, form) in ROWS.items():

@@ -2,6 +2,7 @@
 import os
 
 import marks
+import origin
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TEXT_FILE = os.path.join(ROOT, "docs", "BENCHMARKS.md")
@@ -23,7 +24,7 @@ def cell(r: dict) -> str:
 
 def table(data: dict) -> str:
     who = {name: None for by in data["result"].values() for name in by}
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}. "
+    text = [BEGIN, "", f"Measured {data['measured']}{origin.text(data['load'])} with {data['server']}. "
             f"The table gives the seconds without writes, as the median of {data['runs']} runs. "
             f"The numbers after Patroni's version are its ttl, loop_wait and retry_timeout. The agent hangs for {data['frozen']:.0f} s.", "",
             "| | " + " | ".join(FAULTS.values()) + " |", "|---" * (len(FAULTS) + 1) + "|"]

@@ -3,6 +3,7 @@ import json
 import os
 
 import marks
+import origin
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TEXT_FILE = os.path.join(ROOT, "docs", "BENCHMARKS.md")
@@ -60,7 +61,7 @@ def footprint(result, facts):
 
 def table(data):
     f = data["facts"]
-    text = [BEGIN, "", f"Measured {f['measured']}{marks.beside(f['load'])} with Redis {f['redis']}. The table gives the median of the seconds without writes. "
+    text = [BEGIN, "", f"Measured {f['measured']}{origin.text(f['load'])} with Redis {f['redis']}. The table gives the median of the seconds without writes. "
             f"The isolation lasts {f['cut']:.0f} s. Sentinel's number is its down-after-milliseconds.", ""]
     return "\n".join(text + faults(data["result"]) + gave_up(data["result"]) + restarts(data["result"]) + footprint(data["result"], f) + [END])
 

@@ -23,6 +23,7 @@ import psycopg2
 
 import default_servers
 import marks
+import origin
 import pgbouncer
 import procs
 from harness import APP, PG_BIN, Cluster, Member
@@ -154,7 +155,7 @@ def main() -> int:
         rows = [*outages(c, urls, unsteered, o.rounds), speed, many(pool)]
     version = subprocess.run([*pgbouncer.command(), "-V"], capture_output=True, text=True, check=True, timeout=TIMEOUT).stdout.splitlines()[0]
     text = "\n".join([
-        BEGIN, "", f"Measured {datetime.date.today()}{marks.beside(load)} on {len(os.sched_getaffinity(0))} cores, with {default_servers.postgresql()}, {version} "
+        BEGIN, "", f"Measured {datetime.date.today()}{origin.text(load)} on {len(os.sched_getaffinity(0))} cores, with {default_servers.postgresql()}, {version} "
         f"and the `{os.path.basename(procs.find_build(None))}` build.", f"Median and range of {o.rounds} switchovers (unsteered: one), and one of each failure.", "",
         "| | direct | unsteered PgBouncer | `mainstay pool` |", "|---|---|---|---|", *rows, "", END])
     print(text)

@@ -24,6 +24,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import marks  # noqa: E402
+import origin  # noqa: E402
 import pki  # noqa: E402
 import procs  # noqa: E402
 from rabbit_agents import RabbitAgents  # noqa: E402
@@ -43,7 +44,7 @@ def out(text=""):
 
 
 def measured(version):
-    return f"Measured {datetime.date.today().isoformat()}{marks.beside(os.getloadavg()[0])} with RabbitMQ {version}."
+    return f"Measured {datetime.date.today().isoformat()}{origin.text(os.getloadavg()[0])} with RabbitMQ {version}."
 
 
 # ---- one check ----

@@ -21,6 +21,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import marks
+import origin
 import procs
 from harness import Failure
 from redis_archive import PERSISTENCE, ROOMY, LoneServer, RecordingCluster, RecordingMember, server_name
@@ -128,7 +129,7 @@ def row(title: str, values: "list[float]", form: str, least: float = 0, most: fl
 
 
 def table(data: dict) -> str:
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}, on {data['cores']} cores.", "",
+    text = [BEGIN, "", f"Measured {data['measured']}{origin.text(data['load'])} with {data['server']}, on {data['cores']} cores.", "",
             "| | median |", "|---|---|"]
     if rounds := data.get("throughput"):
         for key, title, form in (("per_s", "writes a second", ",.0f"), ("server_us", "µs of the primary's CPU for a write", ".1f"),

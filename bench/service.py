@@ -20,6 +20,7 @@ import run as pods  # first: it puts the test bed's modules on the path
 import default_servers
 import layout
 import marks
+import origin
 import procs
 from cases import cases_of
 from engines import ENGINES
@@ -65,7 +66,7 @@ def cell(seconds: list[float], goal: float | None) -> str:
 
 
 def table(results: Results, runs: int, load: float) -> str:
-    lines = [f"Measured {datetime.date.today().isoformat()}{marks.beside(load)} on Kubernetes {layout.KUBERNETES}. The table gives the seconds without "
+    lines = [f"Measured {datetime.date.today().isoformat()}{origin.text(load)} on Kubernetes {layout.KUBERNETES}. The table gives the seconds without "
              f"writes, as the median of {runs} runs. No confirmed write was lost.", "",
              "| | | at the members | through the Service | with labels alone |", "|---|---|---|---|---|"]
     for (name, fault), found in results.items():

@@ -14,6 +14,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import marks
+import origin
 import procs
 from source_sites import TwoSites, assert_nothing_lost, counted_writes, swap
 
@@ -27,7 +28,7 @@ def main() -> int:
     p.add_argument("--write-docs", action="store_true", help="put the figures into docs/BENCHMARKS.md")
     o = p.parse_args()
     procs.unwind_on_signals()
-    beside, outages = marks.beside(round(os.getloadavg()[0], 1)), []
+    beside, outages = origin.text(round(os.getloadavg()[0], 1)), []
     with contextlib.closing(TwoSites(3, linked=False, profile="default")) as sites:
         writer = sites.start().east
         version, load = writer.holder().status()["database"]["version"], counted_writes(*sites.members)

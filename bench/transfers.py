@@ -22,6 +22,7 @@ import time
 import backup_tools
 import default_servers
 import marks
+import origin
 from backup_server import Server
 from backup_tools import Mainstay, PgBackRest, Tool
 from far_storage import FarMinio
@@ -116,7 +117,7 @@ def table(data: dict) -> str:
 
     def row(title: str, cells: "list[str]") -> str:
         return f"| {title} | {' | '.join(cells)} |"
-    text = [BEGIN, "", f"Measured {data['measured']}{marks.beside(data['load'])} with {data['server']}, on {data['cores']} cores, "
+    text = [BEGIN, "", f"Measured {data['measured']}{origin.text(data['load'])} with {data['server']}, on {data['cores']} cores, "
             f"with {data['segments']} segments of WAL after the backup.", "",
             row("", [f"{s['gigabytes']:.1f} GB, " + ("one run" if s["runs"] == 1 else f"median of {s['runs']} runs") for s in sizes]),
             "|---" * (len(sizes) + 1) + "|"]

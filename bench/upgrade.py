@@ -13,6 +13,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(ROOT, "test", "integration"))
 
 import marks
+import origin
 import procs
 from harness import APP, Failure
 from upgrade_cluster import UpgradeCluster
@@ -63,7 +64,7 @@ def main() -> int:
     p.add_argument("--write-docs", action="store_true", help="put the figures into docs/BENCHMARKS.md")
     o = p.parse_args()
     procs.unwind_on_signals()
-    beside = marks.beside(round(os.getloadavg()[0], 1))
+    beside = origin.text(round(os.getloadavg()[0], 1))
     results = [measure(gigabytes) for gigabytes in o.gigabytes]
     text = "\n".join([
         BEGIN, "", f"Measured {datetime.date.today()}{beside} from PostgreSQL 15 to 18, on {len(os.sched_getaffinity(0))} cores.", "",

@@ -9,6 +9,7 @@ from engines import ENGINES
 
 sys.path.append(os.path.join(layout.ROOT, "bench"))
 import marks
+import origin
 
 TEXT_FILE, JSON_FILE = os.path.join(layout.ROOT, "docs", "RELIABILITY.md"), os.path.join(layout.ROOT, "docs", "pods.json")
 BEGIN, END = "<!-- pods: begin (written by ./dev test pods --write-docs) -->", "<!-- pods: end -->"
@@ -124,6 +125,6 @@ def write_docs(results, o):
             sys.exit("--write-docs with --only replaces rows of a full run of today, with the same version, lock and profile; there is none")
         run["results"] = list({r["case"]: r for r in [*run["results"], *kept]}.values())
     else:
-        runs[o.engine] = {**setup, "measured": today + marks.steal(), "ten_million_additions_s": round(yardstick(), 1), "results": kept}
+        runs[o.engine] = {**setup, "measured": today + origin.text(), "ten_million_additions_s": round(yardstick(), 1), "results": kept}
     marks.keep(JSON_FILE, runs)
     marks.put(TEXT_FILE, BEGIN, END, table(runs))

@@ -36,7 +36,8 @@ from harness import PG_BIN, Failure
 from redis_archive import ENGINE, server_name
 from torture_backup_life import Living
 from torture_backup_plan import STEPS, draw_life
-from torture_journal import Journal, commit_of
+from torture_journal import Journal
+from torture_report import commit_of
 from workload import Late
 
 

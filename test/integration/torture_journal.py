@@ -1,17 +1,7 @@
 """The journal of `./dev torture --backup`: a line when a life begins and one when it ends, so that no failure or repetition goes uncounted."""
 import json
 import os
-import subprocess
 import time
-
-
-def commit_of(folder: str) -> str:
-    """Of the checkout that the folder is in. Changed pages do not count: a run writes some itself."""
-    def git(*args: str) -> str:
-        return subprocess.run(["git", "-C", folder, *args], capture_output=True, text=True, timeout=60, check=False).stdout.strip()
-    commit = git("rev-parse", "--short=8", "HEAD")
-    changed = git("status", "--porcelain", "--untracked-files=no", "--", ":/", ":(top,exclude)docs")
-    return f"{commit}+changes" if commit and changed else commit or "unknown"
 
 
 class Journal:

@@ -7,10 +7,12 @@ import time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(os.path.join(ROOT, "bench"))
 import marks
+import origin
 
 TEXT_FILE, JSON_FILE = os.path.join(ROOT, "docs", "RELIABILITY.md"), os.path.join(ROOT, "docs", "torture.json")
 BEGIN, END = "<!-- torture: begin (written by ./dev torture --write-docs) -->", "<!-- torture: end -->"
 UNKNOWN = "not recorded"
+commit_of = origin.commit_of
 
 
 def row_of_lives(e):
@@ -41,6 +43,6 @@ def write(key, entry):
             entries = json.load(f)
     except OSError:
         entries = {}
-    entries[key] = {**entry, "measured": entry.get("measured", time.strftime("%F")) + marks.steal()}
+    entries[key] = {**entry, "measured": entry.get("measured", time.strftime("%F")) + (marks.steal() if "commits" in entry else origin.text())}
     marks.keep(JSON_FILE, entries)
     marks.put(TEXT_FILE, BEGIN, END, table(entries))
