@@ -14,6 +14,7 @@ import upgrade_cluster
 import versions
 from apps.bed import INCIDENT, PLANNED, MachinesBed
 from apps.issuers import Issuer
+from apps.older_agents import NewSettings
 from archive_case import ArchivingCluster, ArchivingMember
 from harness import BOUND, PG_BIN
 from incidents.on_call import USUAL_WORK, commands_in
@@ -24,7 +25,6 @@ from workload import Session
 
 POOLS = {"transaction": {}, "session": {"mode": "session"}, "replicas": {"target": "replicas"}}
 FORMER_MAJOR = str(int(upgrade_cluster.NEWEST) - 1)
-NEW_SETTINGS = ("postgresql/session_pools", "postgresql/replica_pools")  # which the released agent refuses
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
 
@@ -64,7 +64,7 @@ class PostgresqlBed(MachinesBed):
                             "postgresql/users": [{"name": name, "password_file": self.write_password(name)} for name in self.passwords],
                             "postgresql/databases": [{"name": d.name, "owner": d.name, "encoding": "UTF8", "locale": "C", "extensions": [*d.application.extensions]}
                                                      for d in deployments]})
-        self.withheld = {name: c.overrides.pop(name) for name in NEW_SETTINGS if life.released and name in c.overrides}
+        self.new_settings = NewSettings(c) if life.released else None
         c.start().prepare()
         self.primary()
         self.secret = self.issued or pki.Secret(os.path.join(c.secrets, "pool-tls"), c.own)
@@ -118,7 +118,8 @@ class PostgresqlBed(MachinesBed):
 
     # ---- events ----
     def rolling_upgrade(self, period):
-        self.c.overrides.update(self.withheld)
+        if self.new_settings:
+            self.new_settings.apply()
         super().rolling_upgrade(period)
 
     def new_password(self, _period):

@@ -7,6 +7,7 @@ import time
 
 from apps.bed import CRASH, INCIDENT, MachinesBed
 from apps.issuers import Issuer
+from apps.older_agents import NewSettings
 from harness import BOUND
 from incidents.on_call import USUAL_WORK, commands_in
 from networks import InNetwork, MachinesCluster
@@ -45,6 +46,7 @@ class RedisBed(MachinesBed):
             life.issuer = "CA"  # released agents replicate in plain text with the former, and rightly warn
         self.prepare(c := Machines(3, build=life.build, profile="default"))
         self.write_users()
+        self.new_settings = NewSettings(c) if life.released else None
         c.start()
         self.primary()
         self.port = self.start_route_to_primary("REDIS_CLIENTS.md")
@@ -78,6 +80,11 @@ class RedisBed(MachinesBed):
         member.overrides["silence"] = ["redis.shared-ca"]  # as docs/ENCRYPTION.md says for a CA that signs nothing else
 
     # ---- events ----
+    def rolling_upgrade(self, period):
+        if self.new_settings:
+            self.new_settings.apply()
+        super().rolling_upgrade(period)
+
     def new_password(self, _period):
         """As docs/REDIS.md says: both passwords, the clients, and then only the new one."""
         former, self.passwords = self.passwords, {name: secrets.token_hex(8) for name in self.passwords}

@@ -18,6 +18,7 @@ from apps.bed_postgresql import PostgresqlBed
 from apps.bed_rabbitmq import RabbitmqBed
 from apps.bed_redis import RedisBed
 from apps.deployment import Deployment
+from apps.older_agents import has_pool
 from harness import Failure, say, wait
 
 BEDS = {"postgresql": PostgresqlBed, "redis": RedisBed, "rabbitmq": RabbitmqBed}
@@ -55,6 +56,10 @@ class Life:
         self.applications, self.events = self.applications or applications, self.events or events
         if "rolling upgrade" not in self.events or ("redisson", "sentinel") in self.applications:  # which starts on no released agent with these ports
             self.released = ""
+        if self.released and not has_pool(self.released):  # nor does it give its own certificate to the server
+            self.issuer = self.issuer or next(filter(None, self.bed.ISSUERS), "")
+            if self.engine == "postgresql":
+                self.applications = list(dict.fromkeys((name, "direct") for name, _ in self.applications))
 
     def __str__(self):
         return (f"{self.engine}, seed {self.seed}: {', '.join(f'{name} on {route}' for name, route in self.applications)}; through {', '.join(self.events)}; "
