@@ -146,6 +146,7 @@ class Driver : public FenceSink {
   void BeginAdmin(const rpc::AdminCommand& command);
   bool BeginImportVerb(const rpc::AdminCommand& command, election::AdminAsked asked);
   void AwaitCutover();
+  void AnswerCutover(election::AnswerAdmin answer, MonoTime ended);
   void BeginRestore(const rpc::AdminCommand& command);
   void BeginTask(const rpc::AdminCommand& command, EngineTask task);
   void BeginUpgradeVerb(const rpc::AdminCommand& command, election::AdminAsked asked);
@@ -191,7 +192,7 @@ class Driver : public FenceSink {
   DueUpgrade due_upgrade_;
   Rehearsals rehearsals_;
   std::string upgrade_id_;  // of the last request for an upgrade that the election got
-  bool cutover_ = false;    // of an import; the engine has not answered yet
+  bool cutover_ = false;    // of an import; its caller has no answer yet
   std::function<std::string()> reload_;
   int reloads_ = 0;  // that the engine has not finished
   BackupControl* backups_ = nullptr;

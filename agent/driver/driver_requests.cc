@@ -128,9 +128,24 @@ void Driver::AwaitCutover() {
     parts_.loop->At(parts_.loop->Now() + std::chrono::milliseconds(20), [this] { AwaitCutover(); });
     return;
   }
+  const MonoTime ended = parts_.loop->Now();
+  engine_.ProbeNow();
+  AnswerCutover(*std::move(answer), ended);
+}
+
+// The caller may switch over at once. Only a new probe counts the rollback's slots, which that could lose.
+void Driver::AnswerCutover(election::AnswerAdmin answer, MonoTime ended) {
+  constexpr Duration kProbeTimeout = std::chrono::seconds(2);
+  if (!running_) return;
+  const MonoTime now = parts_.loop->Now();
+  if (state_.db.at < ended && now < ended + kProbeTimeout) {
+    parts_.loop->At(now + std::chrono::milliseconds(5),
+                    [this, answer = std::move(answer), ended] { AnswerCutover(answer, ended); });
+    return;
+  }
   cutover_ = false;
   PublishView();
-  Do(*answer);
+  Do(answer);
 }
 
 // Checks first that the restored data exist; if not, the database is not stopped.
