@@ -51,7 +51,7 @@ rpc::MemberView Self(const State& s, const engine::Details& details, const ViewE
   rpc::MemberView m;
   m.name = s.set->self.name;
   m.role = extras.role;
-  m.state = s.db.state;
+  m.state = view.database.state;
   m.timeline = s.db.timeline;
   m.offset = s.db.offset;
   m.priority = s.set->self.priority;
@@ -191,9 +191,15 @@ std::optional<rpc::SourceView> Source(const State& s, const engine::Details& det
   return out;
 }
 
+// An operation can take an hour, without a probe. Only a probe may declare the server running, though.
+election::DbState ShownState(const State& s, const engine::Details& details) {
+  if (s.engine.id == 0 || !details.state.has_value()) return s.db.state;
+  return s.db.state == election::DbState::kRunning ? *details.state : election::DbState::kStarting;
+}
+
 rpc::DatabaseView Database(const State& s, const engine::Details& details, const ViewExtras& extras) {
   rpc::DatabaseView db;
-  db.state = s.db.state;
+  db.state = ShownState(s, details);
   db.writable = s.db.writable;
   db.refuses_writes = s.db.writable && problem::HasCritical(details.problems);
   db.former_data = election::HasFormerData(s);

@@ -124,6 +124,8 @@ struct Details {
   int64_t start_unix_ms = 0;     // when the database process started
   int64_t replayed_unix_ms = 0;  // standby: commit of the last transaction that was replayed; 0: none
   bool replay_paused = false;
+  // What the running operation sees of the server. No probe runs meanwhile, so the last one may be outdated.
+  std::optional<election::DbState> state;
   Crash last_crash;
   // This member is the primary, or was so recently that clients of the primary may still arrive, so it must
   // not serve readers yet. Set only where Kubernetes Services route the clients.

@@ -3,6 +3,7 @@
 full one is not ill, and one that forks goes on. In the default profile: a busy machine shall change no primary either. What becomes of
 writes under a full disk, full memory and a slow script: test_redis_full.py.
 """
+import contextlib
 import signal
 import time
 
@@ -170,6 +171,23 @@ class Loading(RedisCase):
     CLUSTER = WithRoot
     OPTIONS = {"n": 3, "profile": "default", "parameters": {"save": "", "key-load-delay": "250", "loading-process-events-interval-bytes": "1024", "repl-backlog-size": "16kb"}}
 
+    def test_a_restarted_replica_is_starting_while_it_loads(self):
+        p, seen = self.c.primary(), set()
+        s = self.others(p)[0]
+        self.addCleanup(self.c.wait_ready, BOUND)
+        s.stop(BOUND)
+        with contextlib.closing(Resp(p.pg_port, "root", timeout=BOUND)) as session:
+            session.all(("EVAL", "for i = 1, 20000 do redis.call('set', 'g:' .. i, string.rep('x', 50)) end", "0"))
+        s.start()
+
+        def streams():
+            db = (s.status() or {}).get("database") or {}
+            if "loading" in db.get("activity", ""):
+                seen.add(db.get("state"))
+            return db.get("streaming_from")
+        self.c.wait("it streams", streams, BOUND, 0.02)
+        self.assertEqual(seen, {"starting"})
+
     def test_loading_replicas_are_not_hung(self):
         """What they miss is more than the backlog has, so they load the primary's data anew."""
         p, seen = self.c.primary(), set()
@@ -181,11 +199,10 @@ class Loading(RedisCase):
         s = self.c.wait("one loads", lambda: next((m for m in self.others(p) if answer(m, "GET", "x").startswith("LOADING")), None), BOUND, 0.02)
         while answer(s, "GET", "x").startswith("LOADING"):
             db = (s.status() or {}).get("database") or {}
-            # If the agent has begun to follow again, that operation tells of the loading, and no probe runs meanwhile.
-            seen.add((db.get("state") == "starting" or db.get("activity", "").endswith(": loading"), db.get("verdict")))
+            seen.add((db.get("state"), db.get("verdict")))
             time.sleep(0.02)
         say(f"{self.id()}: {sorted(map(str, seen))}")
-        self.assertTrue(any(loading for loading, _ in seen), "the status never said that it loads")
+        self.assertIn("starting", {state for state, _ in seen})
         self.assertNotIn("hung", {verdict for _, verdict in seen})
         self.c.wait_ready(BOUND)
         self.assertEqual({m.name: m.server_pid() for m in self.c.members}, pids)

@@ -112,12 +112,14 @@ absl::Status ReplicationLink::AwaitSync(const Target& target, bool had_data, Mon
       give_up_at = now + seconds(5);
       board_.SetActivity(loading ? absl::StrCat("full resync from ", target.name, ": loading")
                                  : absl::StrCat("full resync from ", target.name, ": ", r.sync_read, " of ",
-                                                r.sync_total, " bytes"));
+                                                r.sync_total, " bytes"),
+                         loading ? election::DbState::kStarting : election::DbState::kRunning);
     }
     if (now >= give_up_at && peers_.IsQueuedForResync(target, deadline)) {
       give_up_at = BootClock().Now() + seconds(5);
       board_.SetActivity(
-          absl::StrCat("full resync from ", target.name, ": waiting for the primary to start it"));
+          absl::StrCat("full resync from ", target.name, ": waiting for the primary to start it"),
+          election::DbState::kRunning);
     } else if (now >= give_up_at) {
       board_.SetActivity("");
       return absl::UnavailableError(absl::StrCat("no link to ", target.name, " at ", target.address_text,

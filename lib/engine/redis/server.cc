@@ -93,11 +93,13 @@ absl::StatusOr<Info> Server::FetchInfoKillingScripts(MonoTime deadline) {
 }
 
 absl::StatusOr<Info> Server::Ready(MonoTime deadline) {
+  bool loaded = false;
   for (;;) {
     absl::StatusOr<Info> info = FetchInfo(deadline);
     if (info.ok() && info->persistence.has_value() && info->replication.has_value() &&
         !info->persistence->loading) {
       launched_ = false;
+      if (loaded) board_.SetActivity("");
       return info;
     }
     // Unavailable is retried, because the server listens only a moment after its start. Other errors are
@@ -106,9 +108,11 @@ absl::StatusOr<Info> Server::Ready(MonoTime deadline) {
     if (!info.ok() && !absl::IsUnavailable(info.status()) && !script) return info.status();
     answered_ = answered_ || info.ok();
     if (info.ok()) {
+      loaded = true;
       const PersistenceFacts facts = info->persistence.value_or(PersistenceFacts{});
       board_.SetActivity(
-          absl::StrCat("loading: ", facts.loading_loaded, " of ", facts.loading_total, " bytes"));
+          absl::StrCat("loading: ", facts.loading_loaded, " of ", facts.loading_total, " bytes"),
+          election::DbState::kStarting);
     }
     const absl::Status slept = canceller_.Sleep(milliseconds(info.ok() ? 50 : 10), deadline);
     if (!slept.ok()) {

@@ -96,10 +96,11 @@ absl::StatusOr<Info> SourceLink::Stream(SourceRelay::Order order, MonoTime deadl
     if (!info.replication.has_value()) return absl::InternalError("INFO tells no role");
     if (relay.step == SourceRelay::Step::kRelays && Streams(info, order.address)) return info;
     if (copies) {
+      const bool loading = info.persistence.value_or(PersistenceFacts{}).loading;
       board_.SetActivity(
-          info.persistence.value_or(PersistenceFacts{}).loading
-              ? "full resync from the source: loading"
-              : absl::StrCat("full resync from the source: ", info.replication->sync_read, " bytes"));
+          loading ? "full resync from the source: loading"
+                  : absl::StrCat("full resync from the source: ", info.replication->sync_read, " bytes"),
+          loading ? election::DbState::kStarting : election::DbState::kRunning);
     }
     const absl::Status slept = canceller_.Sleep(std::chrono::milliseconds(copies ? 20 : 2), until);
     if (absl::IsDeadlineExceeded(slept))

@@ -36,9 +36,10 @@ election::Name StatusBoard::NameOf(const std::string& host, int64_t port) const 
   return "";
 }
 
-void StatusBoard::SetActivity(std::string activity) {
+void StatusBoard::SetActivity(std::string activity, std::optional<election::DbState> state) {
   const std::lock_guard<std::mutex> guard(mutex_);
   activity_ = std::move(activity);
+  state_ = state;
 }
 
 void StatusBoard::SetDetails(Details details, int64_t started) {
@@ -87,6 +88,7 @@ Details StatusBoard::Read() const {
   out.problems = std::move(problems);
   losses_.Fill(&out);
   out.activity = activity_;
+  out.state = state_;
   out.source_address = source_address_;
   out.pending_restart = pending_restart_;
   return out;

@@ -5,6 +5,7 @@
 #define MAINSTAY_LIB_ENGINE_REDIS_STATUS_BOARD_H_
 
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,7 +26,8 @@ class StatusBoard : public problem::Board {
   bool Alone() const;  // no other member is known
   election::Name NameOf(const std::string& host, int64_t port) const;
 
-  void SetActivity(std::string activity);             // "": idle
+  // "": idle. `state`: of the server, if the operation has just seen it.
+  void SetActivity(std::string activity, std::optional<election::DbState> state = std::nullopt);
   void SetDetails(Details details, int64_t started);  // `started`: the server's start, in Unix milliseconds
   void SetSourceAddress(std::string address);
   void SetPendingRestart(std::vector<std::string> names);
@@ -46,6 +48,7 @@ class StatusBoard : public problem::Board {
   std::vector<election::Member> members_;
   Details details_;
   std::string activity_, source_address_;
+  std::optional<election::DbState> state_;
   std::vector<std::string> pending_restart_;
 };
 
