@@ -1,4 +1,5 @@
 """What a released build cannot do yet, in a life that begins on it."""
+import copy
 import pathlib
 import re
 import subprocess
@@ -7,7 +8,8 @@ from harness import BOUND
 
 
 def has_pool(build):
-    return not subprocess.run([pathlib.Path(build, "agent/mainstay"), "pool", "--help"], capture_output=True, timeout=BOUND, check=False).returncode
+    verbs = subprocess.run([pathlib.Path(build, "agent/mainstay"), "--help"], capture_output=True, text=True, timeout=BOUND, check=True).stdout
+    return bool(re.search(r"(?m)^ +pool ", verbs))
 
 
 class NewSettings:
@@ -15,7 +17,9 @@ class NewSettings:
 
     def __init__(self, cluster):
         first = cluster.members[0]
+        overrides = copy.deepcopy(first.overrides)  # writing merges "tls/database" into the value of "tls"
         first.write_config()
+        first.overrides = overrides
         check = subprocess.run([pathlib.Path(cluster.bin, "mainstay"), "config", "check", "--config", first.config_file],
                                capture_output=True, text=True, timeout=BOUND, check=False)
         paths = [name.replace(".", "/") for name in re.findall(r"(\S+) is unknown", check.stdout + check.stderr)]
