@@ -316,7 +316,8 @@ def fence_table(fence):
 
 def tables(data):
     m = data["machine"]
-    text = [BEGIN, "", f"Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))}{origin.text()} "
+    commits = " and ".join(f"`{commit}`" for commit in sorted(set(data["commits"].values())))
+    text = [BEGIN, "", f"Measured {' to '.join(sorted({min(data['measured'].values()), max(data['measured'].values())}))} at {commits}{marks.steal()} "
             f"with Mainstay {m['mainstay']} and "
             f"PostgreSQL {m['postgresql'].split()[2]}, on {m['cpus']} cores ({m['cpu']}) with {m['memory_gib']} GiB, {m['os']} and kernel {m['kernel']}.", ""]
     outage = {**(data.get("outage") or {}), **(data.get("single") or {})}
@@ -394,6 +395,7 @@ def main(argv):
             result = {**data.get("outage", {}), **result}
         data[part] = result
         data["measured"][part] = datetime.date.today().isoformat()
+        data.setdefault("commits", {})[part] = origin.COMMIT
         if not o.no_write:
             write(data)  # after each part, so that an interrupted run is not lost
     rows = judge(data, budgets())
