@@ -330,7 +330,6 @@ def tables(data):
             text.append(f"| {name} | {r['agent_rss_mib']:.1f} ({r['agent_pss_mib']:.1f}) | {r['agent_cpu_s_per_min']:.2f} |")
         shim_rss, shim_cpu = (max(r[k] for r in rows_of.values()) for k in ("shim_rss_mib", "shim_cpu_s_per_min"))
         text += ["", f"The shim takes at most {shim_rss:.1f} MiB and {shim_cpu:.3f} s/min. A cluster writes its lock {data['memory']['lock_writes_per_s']} times a second.", "",
-                 f"The threads of the costliest idle agent take, in s/min: {by_thread(data['memory']['idle'])}.", "",
                  f"*Busy* means {data['memory']['busy']['acknowledged_per_s']:,} writes a second, while /metrics and /status are read five times a second.", ""]
     if data.get("archiving"):
         text[-1:] = ["*Archiving* is an idle member that uploads to S3 over TLS, with a `backup.lag` of 10 s. "
