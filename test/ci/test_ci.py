@@ -114,7 +114,7 @@ class Script(Scratch):
             self.assertEqual((self.folder / "asked").exists(), asks, words)
 
     def test_an_interrupted_first_run_leaves_no_process_and_no_clone(self):
-        for name in ("bench/first_run.py", "bench/marks.py"):
+        for name in ("bench/first_run.py", "bench/marks.py", "bench/origin.py"):
             self.write(name, (parts.ROOT / name).read_text())
         self.write("dev", SLOW_TO_END)
         for words in (["init"], ["add", "dev"], ["-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "-m", "test"]):
