@@ -80,9 +80,7 @@ absl::StatusOr<Info> RedisEngine::Launch(bool with_users, bool for_replay, MonoT
   MAINSTAY_RETURN_IF_ERROR(server_.Launch(deadline));
   settings_.OnLaunched();
   const MonoTime until = std::min(deadline, BootClock().Now() + guard_.Active().start_timeout);
-  absl::StatusOr<Info> ready = server_.Ready(until);
-  board_.SetActivity("");
-  return ready;
+  return server_.Ready(until);
 }
 
 // Unless `with_users`, the clients' users are created later, on the running server.
@@ -115,7 +113,6 @@ absl::Status RedisEngine::EnsureStarted(MonoTime deadline) {
   fence_guard_.Notice(state);
   if (!state.running()) return Start(deadline);
   const absl::StatusOr<Info> ready = server_.Ready(deadline);
-  board_.SetActivity("");
   if (ready.ok()) upkeep_.ReviewIfDue(deadline);
   if (ready.ok()) return absl::OkStatus();
   // The previous process was still shutting down (perhaps saving), which is not a failed start.

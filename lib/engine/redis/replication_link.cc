@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
@@ -97,16 +98,14 @@ absl::Status ReplicationLink::ConnectTo(const Endpoint& primary, MonoTime deadli
 // then.
 absl::Status ReplicationLink::AwaitSync(const Target& target, bool had_data, MonoTime deadline) {
   MonoTime give_up_at = BootClock().Now() + seconds(5);
+  const absl::Cleanup idle = [this] { board_.SetActivity(""); };
   for (;;) {
     const absl::StatusOr<Info> info = server_.FetchInfo(deadline);
     if (!info.ok() && RedisCode(info.status()) != "LOADING") return info.status();
     const bool loading = !info.ok() || info->persistence.value_or(PersistenceFacts{}).loading;
     const ReplicationFacts r =
         info.ok() && info->replication.has_value() ? *info->replication : ReplicationFacts{};
-    if (!loading && r.link_up && !r.syncing) {
-      board_.SetActivity("");
-      return position_.Commit(*info, nullptr);
-    }
+    if (!loading && r.link_up && !r.syncing) return position_.Commit(*info, nullptr);
     const MonoTime now = BootClock().Now();
     if (loading || r.syncing) {
       give_up_at = now + seconds(5);
@@ -121,15 +120,10 @@ absl::Status ReplicationLink::AwaitSync(const Target& target, bool had_data, Mon
           absl::StrCat("full resync from ", target.name, ": waiting for the primary to start it"),
           election::DbState::kRunning);
     } else if (now >= give_up_at) {
-      board_.SetActivity("");
       return absl::UnavailableError(absl::StrCat("no link to ", target.name, " at ", target.address_text,
                                                  " came up; the server's log says why"));
     }
-    const absl::Status slept = canceller_.Sleep(milliseconds(had_data ? 5 : 20), deadline);
-    if (!slept.ok()) {
-      board_.SetActivity("");
-      return slept;
-    }
+    MAINSTAY_RETURN_IF_ERROR(canceller_.Sleep(milliseconds(had_data ? 5 : 20), deadline));
   }
 }
 

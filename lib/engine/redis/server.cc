@@ -6,6 +6,7 @@
 #include <csignal>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
 #include "lib/base/log.h"
 #include "lib/base/result.h"
@@ -94,12 +95,14 @@ absl::StatusOr<Info> Server::FetchInfoKillingScripts(MonoTime deadline) {
 
 absl::StatusOr<Info> Server::Ready(MonoTime deadline) {
   bool loaded = false;
+  const absl::Cleanup idle = [&] {
+    if (loaded) board_.SetActivity("");
+  };
   for (;;) {
     absl::StatusOr<Info> info = FetchInfo(deadline);
     if (info.ok() && info->persistence.has_value() && info->replication.has_value() &&
         !info->persistence->loading) {
       launched_ = false;
-      if (loaded) board_.SetActivity("");
       return info;
     }
     // Unavailable is retried, because the server listens only a moment after its start. Other errors are
@@ -115,15 +118,10 @@ absl::StatusOr<Info> Server::Ready(MonoTime deadline) {
           election::DbState::kStarting);
     }
     const absl::Status slept = canceller_.Sleep(milliseconds(info.ok() ? 50 : 10), deadline);
-    if (!slept.ok()) {
-      board_.SetActivity("");
-      return info.ok() ? slept : info.status();
-    }
+    if (!slept.ok()) return info.ok() ? slept : info.status();
     MAINSTAY_ASSIGN_OR_RETURN(const shim::State state, shim_.GetState(deadline));
-    if (!state.running()) {
-      board_.SetActivity("");
+    if (!state.running())
       return absl::InternalError(options_.program + " exited during startup; its log says why");
-    }
   }
 }
 
