@@ -129,12 +129,15 @@ class Broker(Shop):
     def test_moves_by_the_commands_of_a_refusal(self):
         self.install_former()
         self.write(1)
+        odd = 'orders "2" \\eu $HOME'
+        self.publish(odd, ["1"])
         self.follow_refusal("clustering.addressType=ip", "default node names can be adopted")
         self.bed.wait("empty old queues", lambda: [self.manage(f"queues/shop/{queue}").get("messages") for queue in ("classic", "quorum")] == [0, 0], 120, 1)
         self.address = self.bed.get("service", "blog-rabbitmq-new", self.namespace)["spec"]["clusterIP"]
         self.assertIn("stream", [queue["name"] for queue in self.manage("queues/shop")])
         for queue in ("classic", "quorum"):
             self.holds(queue, [f"1-{n}" for n in range(MESSAGES)])
+        self.holds(odd, ["1"])
 
     def test_refused_for_a_plugin_and_then_interrupted(self):
         self.install_former()

@@ -308,6 +308,13 @@ class FromElsewhere(CoordinatorCase):
         with open(f"/proc/{self.coordinator.proc.pid}/limits", encoding="utf-8") as f:
             self.assertRegex(f.read(), r"Max core file size\s+0\s+0")
 
+        key = os.path.join(self.of["c3"], "tls.key")
+        self.assertNotIn("may read the key", places["log"])
+        self.coordinator.proc.kill()
+        os.chmod(key, 0o644)
+        self.addCleanup(self.coordinator.start().proc.kill)
+        self.c.wait("a warning", lambda: f"All users may read the key {key}" in self.coordinator.logged(), BOUND, 0.3)
+
 
 if __name__ == "__main__":
     main()

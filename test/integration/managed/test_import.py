@@ -116,6 +116,20 @@ class Import(ImportCase):
         site.wait("the source has no subscription", lambda: old.superuser("SELECT count(*) FROM pg_subscription") == "0", 60)
         self.assert_refused(site, "promote", "--accept-loss", because="has handed back")
 
+    def test_a_switchover_right_after_the_cutover_says_that_the_rollback_is_lost(self):
+        site = self.site(2, version=16)
+        link = Link(site.ports, 0)
+        self.addCleanup(link.cut)
+        site.overrides.update({"source/return_address": f"127.0.0.1:{link.port}", "postgresql/parameters/wal_level": "logical"})
+        leader = site.begin()
+        link.to = leader.pg_port
+        site.wait_green(120)
+        standby = next(m for m in site.members if m is not leader)
+        site.ask("promote")
+        said = site.ask("switchover").stdout
+        kept = standby.superuser("SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical'") != "0"
+        self.assertTrue(kept or "no usable copy of" in said, said)
+
     def test_the_password_of_a_rollback_ends_without_the_source(self):
         site = self.site(version=16)
         old, member = site.old, site.members[0]

@@ -198,6 +198,19 @@ class Remedies(ImportCase):
         site.wait_following(180)
         site.wait_green()
 
+    def test_a_source_that_ends_during_the_first_copy_may_keep_slots(self):
+        site = self.site()
+        old = site.old
+        hold = old.hold_the_copy()
+        old.prepare()
+        site.start().wait_copying()
+        old.stop(clean=False)
+        os.remove(hold)
+        site.wait_copying("could not be asked whether slots of an earlier attempt keep WAL there: .*refused")
+        old.start()
+        site.wait_following(180)
+        self.assert_equal_contents(site, APP)
+
     def test_for_a_role_that_cannot_replicate_and_a_cluster_of_the_same_name(self):
         site = self.site()
         site.old.superuser("ALTER ROLE rds_replication RENAME TO other; CREATE USER replicator REPLICATION PASSWORD 'secret'")
