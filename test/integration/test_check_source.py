@@ -400,10 +400,12 @@ class Places(CheckCase):
 
     def test_a_mainstay_source(self):
         east = self.closing(Site(1, "east"))
+        logical = {"postgresql/parameters/wal_level": "logical"}  # brings further presets
+        east.overrides.update(logical)
         east.start().prepare()
         self.site = self.closing(Site(1, "west", east.authority))
         self.site.set_source(f"localhost:{east.members[0].pg_port}")
-        self.site.overrides["postgresql/password_file"] = east.password_file
+        self.site.overrides.update({**logical, "postgresql/password_file": east.password_file})
         found = self.expect("not checked", "passwords", "shared_preload_libraries", "in app, template1: a Mainstay cluster")
         self.assertEqual(found["warning"], [])
 

@@ -87,7 +87,7 @@ constexpr absl::string_view kOfTheSourcesMachine[] = {"mainstay.",
                                                       "summarize_wal",
                                                       "wal_summary_keep_time"};
 
-bool StaysBehind(const std::string& name, const std::string& value) {
+bool StaysBehind(const std::string& name, const std::string& value, bool logical) {
   const std::string lower = absl::AsciiStrToLower(name);
   if (ReasonOfProtected(lower) != nullptr) return false;
   for (const char* array : {kKeptSettings, kStandbyLimits}) {
@@ -96,9 +96,12 @@ bool StaysBehind(const std::string& name, const std::string& value) {
   }
   for (const absl::string_view prefix : kOfTheSourcesMachine)
     if (absl::StartsWith(lower, prefix)) return false;
-  // initdb writes these, and Mainstay the last.
+  // initdb writes the first, and Mainstay presets the others.
   const std::string line = absl::StrCat(lower, "=", value);
-  return line != "shared_buffers=128MB" && line != "password_encryption=scram-sha-256";
+  if (line == "shared_buffers=128MB" || line == "password_encryption=scram-sha-256" ||
+      line == "compute_query_id=on")
+    return false;
+  return !logical || (line != "hot_standby_feedback=on" && line != "sync_replication_slots=on");
 }
 
 absl::Status SurveyStreaming(SourceSurvey* s) {
@@ -162,11 +165,14 @@ absl::Status SurveyChosenSettings(SourceSurvey* s) {
   const bool all = sees.truth(0, 0) && s->sees_settings;
   MAINSTAY_ASSIGN_OR_RETURN(const Rows rows, s->Sql(absl::StrCat(kSourceChosen, all ? kSourceHidden : "",
                                                                  " ORDER BY 1 LIMIT 500")));
+  const std::string* level = s->Configured("wal_level");
+  const bool logical = level != nullptr && absl::EqualsIgnoreCase(*level, "logical");
   std::vector<std::string> behind;
   for (int i = 0; i < rows.size(); ++i) {
     const std::string name = rows.text(i, 0), value = rows.text(i, 1);
     // The libraries are a finding of their own.
-    if (s->Configured(name) != nullptr || !StaysBehind(name, value) || name == "shared_preload_libraries")
+    if (s->Configured(name) != nullptr || !StaysBehind(name, value, logical) ||
+        name == "shared_preload_libraries")
       continue;
     behind.push_back(value.empty() ? name : absl::StrCat(name, " = ", value));
   }
