@@ -1,4 +1,5 @@
 """What the tests of Redis' backups have in common. Each case makes its own clusters, because an archive remembers all that happened."""
+import contextlib
 import time
 import unittest
 
@@ -13,8 +14,9 @@ needs_stream = unittest.skipUnless(HAS_STREAM, "Redis 6.2 has snapshots only")
 
 class RecordingCase(unittest.TestCase):
     def run(self, result=None):
-        self.clusters = []
-        self.addCleanup(self.close, time.monotonic())  # the first, so it runs after all others
+        self.clusters, self.volumes = [], contextlib.ExitStack()  # volumes outlast the clusters
+        self.addCleanup(self.volumes.close)
+        self.addCleanup(self.close, time.monotonic())  # so it runs after the test's own
         return super().run(result)
 
     def close(self, began):

@@ -181,7 +181,7 @@ class BeforeThePrimaryCloses(RecordingCase):
 
     def limited(self, volume=None):
         """Two copies of 26 MB fit into its container."""
-        folder = volume and self.enterContext(tempfile.TemporaryDirectory(dir=volume))  # first, so that it is deleted after the cluster's end
+        folder = volume and self.volumes.enter_context(tempfile.TemporaryDirectory(dir=volume))
         c = self.cluster(1, parameters={"rdbcompression": "no"})
         c.memory_limit = "128MB"
         if folder:

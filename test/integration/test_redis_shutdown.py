@@ -148,9 +148,11 @@ class Shutdown(unittest.TestCase):
         pathlib.Path(obstacle).touch()
         old.start()
         self.c.wait("it refuses to follow", lambda: f"mainstay reinit {old.name}" in old.agent_text(), BOUND)
-        self.assertEqual(old.info()["master_link_status"], "down")
+        connects, log = f"Connecting to MASTER 127.0.0.1:{new.pg_port}", pathlib.Path(old.pg_log)  # a former primary's port is closed until it follows
+        self.assertNotIn(connects, log.read_text())
         os.unlink(obstacle)
         self.assert_kept_and_reported(old, new)
+        self.assertIn(connects, log.read_text())
 
 
 if __name__ == "__main__":
