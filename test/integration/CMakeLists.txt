@@ -138,6 +138,7 @@ mainstay_cluster_test(members 290 long)
 mainstay_cluster_test(existing_data 290 long)
 mainstay_cluster_test(stop_all 600 long)
 mainstay_cluster_test(older_volumes 600 long)
+mainstay_cluster_test(timeline_switch 290 long)
 mainstay_cluster_test(hosts_file 290 long)
 # Transactions that keep standbys closed to sessions.
 mainstay_cluster_test(savepoints 290 long)

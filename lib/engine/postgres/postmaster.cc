@@ -11,6 +11,7 @@
 #include "lib/base/result.h"
 #include "lib/engine/postgres/datadir/tablespaces.h"
 #include "lib/engine/postgres/datadir/volumes.h"
+#include "lib/engine/postgres/wal/wal_end.h"
 
 namespace mainstay::engine::postgres {
 
@@ -60,6 +61,10 @@ absl::StatusOr<uint32_t> Postmaster::StartAs(shim::StartKind kind, election::Epo
     // primary.
     MAINSTAY_RETURN_IF_ERROR(dir_.SetRecoverySignal(false));
     MAINSTAY_RETURN_IF_ERROR(StandbySlots::Unproven(dir_.path(), dir_.Nonce()));
+    // The server explains better why it cannot use pg_wal.
+    if (const absl::Status completed = CompleteFirstSegments(dir_.In("pg_wal")); !completed.ok())
+      Log(LogLevel::kWarn, "postgres", "could not check the first segment of the newest timeline",
+          {{"error", completed}});
   }
   MAINSTAY_RETURN_IF_ERROR(review_.TrySettings(kind, deadline));
   if (kind == shim::StartKind::kStandby && review_.wal_minimal())

@@ -62,6 +62,8 @@ absl::StatusOr<Position> WalPosition::OfStandby(MonoTime deadline) {
 
 // The replication protocol splits a record between messages, but only at a page boundary.
 absl::StatusOr<Position> WalPosition::OfDetachedStandby(MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(
+      CompleteFirstSegments(dir_.In("pg_wal")));  // a promotion reads its last record again
   MAINSTAY_ASSIGN_OR_RETURN(Position at, OfStandby(deadline));
   constexpr uint64_t kSmallestPage = 1024;
   if (!at.in_recovery || at.to_replay == 0 || at.offset % kSmallestPage != 0) return at;
@@ -98,6 +100,7 @@ absl::StatusOr<Position> WalPosition::OnDisk(const ControlData& control, MonoTim
 // The newest timeline that has a file for the last byte before `offset`. pg_control may lag behind the
 // stream.
 absl::StatusOr<uint32_t> WalPosition::TimelineAt(uint64_t offset, MonoTime deadline) {
+  MAINSTAY_RETURN_IF_ERROR(CompleteFirstSegments(dir_.In("pg_wal")));
   MAINSTAY_ASSIGN_OR_RETURN(
       const Rows rows,
       control_.Sql(

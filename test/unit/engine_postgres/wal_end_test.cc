@@ -327,6 +327,53 @@ TEST_F(WalEndTest, NoDamageMakesItLonger) {
   }
 }
 
+// Timeline 2 forks in the middle of segment 3. The parent goes on beyond the fork.
+class FirstSegmentTest : public WalEndTest {
+ protected:
+  FirstSegmentTest() {
+    child_.Fill(3 * kSegment + 500'000);
+    fork_ = child_.at();
+    last_ = child_.previous();
+    parent_ = child_;
+    parent_.Add(77);
+    child_.timeline = 2;
+    child_.Fill(3 * kSegment + 600'000);
+    EXPECT_TRUE(
+        AtomicWriteFile(dir_ + "/00000002.history", absl::StrFormat("1\t0/%X\tno reason\n", fork_)).ok());
+  }
+  static std::string Head(const Wal& wal, size_t bytes) {
+    return wal.files.at(3).substr(0, bytes).append(kSegment - bytes, '\0');
+  }
+  bool Completes(const std::string& parent, const std::string& child, const std::string& expected) {
+    Save(3, parent, 1);
+    Save(3, child, 2);
+    EXPECT_EQ(CompleteFirstSegments(dir_), absl::OkStatus());
+    return ReadFile(dir_ + "/000000020000000000000003", kSegment).value_or("") == expected;
+  }
+  Wal parent_, child_;
+  uint64_t fork_ = 0, last_ = 0;
+};
+
+TEST_F(FirstSegmentTest, IsFilledUpToTheFork) {
+  for (const size_t received : {0, 131'072, 491'520}) {
+    EXPECT_TRUE(Completes(parent_.files[3], Head(child_, received), Head(child_, fork_ % kSegment)))
+        << received;
+    EXPECT_EQ(Find(last_).offset, fork_);
+  }
+}
+
+TEST_F(FirstSegmentTest, AHoleOfAPowerCutIsFilled) {
+  std::string torn = child_.files[3];
+  torn.replace(5 * kPage, kPage, kPage, '\0');
+  EXPECT_TRUE(Completes(parent_.files[3], torn, child_.files[3]));
+}
+
+TEST_F(FirstSegmentTest, StaysIfItIsWholeOrItsParentIsNot) {
+  EXPECT_TRUE(Completes(parent_.files[3], child_.files[3], child_.files[3]));
+  EXPECT_TRUE(Completes(Head(parent_, kPage), child_.files[3], child_.files[3]));
+  EXPECT_TRUE(Completes(Head(parent_, 400'000), Head(child_, 131'072), Head(child_, 131'072)));
+}
+
 TEST_F(WalEndTest, NothingThereIsAnError) {
   const auto go_on = [] { return absl::OkStatus(); };
   EXPECT_TRUE(absl::IsNotFound(FindWalEnd(dir_, kSegment, go_on).status()));

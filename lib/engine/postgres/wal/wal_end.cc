@@ -21,6 +21,7 @@
 #include "lib/base/file.h"
 #include "lib/base/result.h"
 #include "lib/engine/postgres/wal/crc32c.h"
+#include "lib/engine/postgres/wal/history.h"
 #include "lib/engine/postgres/wal/lsn.h"
 
 namespace mainstay::engine::postgres {
@@ -62,6 +63,7 @@ class WalFiles {
 
   absl::Status List();
   absl::StatusOr<WalEnd> End(uint64_t replayed);
+  absl::Status CompleteFirstSegments();
 
  private:
   std::string Path(uint32_t timeline, uint64_t number) const {
@@ -76,6 +78,8 @@ class WalFiles {
   bool Step(uint64_t* at);
   bool StepOverFirst(uint64_t number, uint64_t* at);
   void FindPrevious(uint64_t number, uint64_t end);
+  uint64_t EndOfFile(uint64_t number, uint32_t timeline);
+  absl::Status CopyPrefix(uint64_t number, uint32_t parent, uint32_t child, uint64_t end);
 
   const std::string directory_;
   const std::function<absl::Status()>& go_on_;
@@ -285,6 +289,52 @@ absl::StatusOr<WalEnd> WalFiles::End(uint64_t replayed) {
   return WalEnd{end_, chosen_[std::clamp((end_ - 1) / segment_, before, last)]};
 }
 
+// Behind the last whole record of that one file.
+uint64_t WalFiles::EndOfFile(uint64_t number, uint32_t timeline) {
+  chosen_.clear();
+  open_ = UINT64_MAX;
+  previous_ = 0;
+  if (!Choose(number, timeline, timeline)) return number * segment_;
+  end_ = FirstRecord(number).value_or(number * segment_);
+  for (uint64_t at = end_; Step(&at);) {
+  }
+  return end_;
+}
+
+absl::Status WalFiles::CopyPrefix(uint64_t number, uint32_t parent, uint32_t child, uint64_t end) {
+  const std::string from = Path(parent, number), to = Path(child, number);
+  const UniqueFd in(open(from.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!in.valid()) return ErrnoStatus(errno, "opening", from);
+  const UniqueFd out(open(to.c_str(), O_WRONLY | O_CLOEXEC));
+  if (!out.valid()) return ErrnoStatus(errno, "opening", to);
+  for (uint64_t left = end - number * segment_; left > 0;) {
+    MAINSTAY_ASSIGN_OR_RETURN(const std::string bytes,
+                              ReadHead(in.get(), from, std::min<uint64_t>(left, kReadAtOnce)));
+    if (bytes.empty()) return absl::DataLossError(absl::StrCat(from, " is shorter than a WAL segment"));
+    MAINSTAY_RETURN_IF_ERROR(WriteFd(out.get(), bytes, to));
+    left -= bytes.size();
+  }
+  return fdatasync(out.get()) == 0 ? absl::OkStatus() : ErrnoStatus(errno, "syncing", to);
+}
+
+absl::Status WalFiles::CompleteFirstSegments() {
+  for (const auto& [number, timelines] : files_) {
+    if (timelines.size() < 2) continue;
+    const uint32_t child = timelines.front();
+    const auto history = ReadFile(absl::StrFormat("%s/%08X.history", directory_, child), kMaxHistoryBytes);
+    if (absl::IsNotFound(history.status())) continue;
+    MAINSTAY_RETURN_IF_ERROR(history.status());
+    MAINSTAY_ASSIGN_OR_RETURN(const Lineage lineage, ParseHistory(child, *history));
+    if (lineage.ancestors.empty() || lineage.ancestors.back().end / segment_ != number) continue;
+    const TimelineEnd& fork = lineage.ancestors.back();
+    // All or nothing: a server that has read from the child's file exits if it must then stream the parent.
+    const bool hides = EndOfFile(number, child) < fork.end && EndOfFile(number, fork.timeline) >= fork.end;
+    MAINSTAY_RETURN_IF_ERROR(stopped_);
+    if (hides) MAINSTAY_RETURN_IF_ERROR(CopyPrefix(number, fork.timeline, child, fork.end));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<WalEnd> FindWalEnd(const std::string& directory, uint64_t replayed,
@@ -292,6 +342,14 @@ absl::StatusOr<WalEnd> FindWalEnd(const std::string& directory, uint64_t replaye
   WalFiles log(directory, go_on);
   MAINSTAY_RETURN_IF_ERROR(log.List());
   return log.End(replayed);
+}
+
+absl::Status CompleteFirstSegments(const std::string& directory) {
+  const std::function<absl::Status()> go_on = [] { return absl::OkStatus(); };
+  WalFiles log(directory, go_on);
+  absl::Status done = log.List();
+  if (done.ok()) done = log.CompleteFirstSegments();
+  return absl::IsNotFound(done) ? absl::OkStatus() : done;  // a restartpoint has recycled the files
 }
 
 }  // namespace mainstay::engine::postgres

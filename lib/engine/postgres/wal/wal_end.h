@@ -32,6 +32,12 @@ struct WalEnd {
 absl::StatusOr<WalEnd> FindWalEnd(const std::string& directory, uint64_t replayed,
                                   const std::function<absl::Status()>& go_on);
 
+// A timeline's first segment begins with a copy of its parent's, which a standby receives a second time. If
+// that is interrupted, the new file hides the old one, from the server too: the WAL seems to end earlier than
+// what was acknowledged, and to differ from the primary's. This fills such a file up from the old one. A
+// walreceiver may run meanwhile, since it writes the same bytes.
+absl::Status CompleteFirstSegments(const std::string& directory);
+
 }  // namespace mainstay::engine::postgres
 
 #endif  // MAINSTAY_LIB_ENGINE_POSTGRES_WAL_WAL_END_H_
