@@ -8,7 +8,9 @@ The publisher sends persistent messages, one by one, and counts a message only w
 opens a new connection to the next node. The consumer acknowledges by hand. At the end the queues are emptied; a message is lost when it
 was confirmed and never came. If one queue stops delivering while the others go on, the consumer subscribes anew and counts that as a stall:
 what waits in the queue is not lost (after a change of its leader, acknowledgements can go missing: rabbitmq-server issue 15473).
+During `load.partition()` a queue may be out of the consumer's reach, so the consumer keeps its subscription and must be served again afterwards.
 """
+import contextlib
 import json
 import subprocess
 import sys
@@ -35,6 +37,7 @@ class Worker:
         self.gaps, self.errors, self.stalls = [], 0, 0
         self.at = None  # which of `ports` the publisher is connected to
         self.took, self.got_at = [], None  # between two messages that came
+        self.reachable = (0, 0)  # since that time and that many messages; in a partition, None
         self.stop = threading.Event()
         self.drained = threading.Event()
 
@@ -102,13 +105,28 @@ class Worker:
                     ch.basic_consume(q, got)
                 while not self.drained.is_set():
                     c.process_data_events(0.2)
-                    if any(time.monotonic() - at > MAX_GAP and len(self.seen) - count > OVERTAKEN for at, count in last.values()):
+                    if self.stalled(last.values()):
                         self.stalls += 1
                         break
                 c.close()
             except Exception:  # pylint: disable=broad-except
                 i += 1
                 time.sleep(0.2)
+
+    def stalled(self, last):
+        """`last`: for each queue, the time and the number of all messages at its last delivery."""
+        reachable = self.reachable
+        since = [max(one, reachable) for one in last] if reachable else []
+        return any(time.monotonic() - at > MAX_GAP and len(self.seen) - count > OVERTAKEN for at, count in since)
+
+    def drain(self, consumer, seconds):
+        """Ends that thread once all has come. Returns how many messages are still missing."""
+        end = time.monotonic() + seconds
+        while self.account()["lost_count"] and time.monotonic() < end:
+            time.sleep(0.2)
+        self.drained.set()
+        consumer.join(10)
+        return self.account()["lost_count"]
 
     def account(self):
         # Copies in one step each: the other threads go on.
@@ -134,15 +152,18 @@ def main():
             w.gaps.clear()
             w.took.clear()
             print("{}", flush=True)
+        if line.strip() in ("cut", "mended"):
+            w.reachable = None if line.strip() == "cut" else (time.monotonic(), len(w.seen))
+            print("{}", flush=True)
         if line.strip() == "finish":
             break
     w.stop.set()
     threads[0].join(30)
-    end = time.monotonic() + 60
-    while w.account()["lost_count"] and time.monotonic() < end:
-        time.sleep(0.2)
-    w.drained.set()
-    threads[1].join(10)
+    if missing := w.drain(threads[1], 60):  # nothing overtakes a stalled queue any more, so only a new consumer tells a stall from a loss
+        w.drained.clear()
+        again = threading.Thread(target=w.consume, daemon=True)
+        again.start()
+        w.stalls += w.drain(again, MAX_GAP) < missing
     print(json.dumps(w.account()), flush=True)
 
 
@@ -167,6 +188,14 @@ class Load:
     def mark(self):
         """The longest gap of later accounts begins here."""
         self.ask("mark")
+
+    @contextlib.contextmanager
+    def partition(self):
+        self.ask("cut")
+        try:
+            yield
+        finally:
+            self.ask("mended")
 
     def finish(self, allow_stalls=False):
         """A stall is a failure of its own: a consumer that does not subscribe anew would still be waiting."""

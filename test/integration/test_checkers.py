@@ -104,11 +104,11 @@ class Janitor(unittest.TestCase):
 
 
 class Queues(unittest.TestCase):
-    def account(self, stuck):
+    def account(self, stuck, reachable=(0, 0)):
         """Two queues in turn, which have lost message 7. On the first connection, `stuck` delivers nothing."""
         w, connections = rabbit_load.Worker([1], ["even", "odd"]), []
         w.confirmed = {n: w.queues[n % 2] for n in range(1000)}
-        waiting = [n for n in w.confirmed if n != 7]
+        waiting, w.reachable = [n for n in w.confirmed if n != 7], reachable
 
         def connect(*_):
             c, silent = mock.Mock(), None if connections else stuck
@@ -135,6 +135,10 @@ class Queues(unittest.TestCase):
         load = mock.Mock(ask=lambda _: self.account("odd"))
         self.assertRaisesRegex(AssertionError, "stopped delivering", rabbit_load.Load.finish, load)
         self.assertEqual(rabbit_load.Load.finish(load, allow_stalls=True)["lost"], [7])
+
+    def test_the_consumer_keeps_its_subscription_in_a_partition(self):
+        account = self.account("odd", reachable=None)
+        self.assertEqual((account["lost_count"], account["stalls"]), (500, 0))
 
     def test_a_lost_message_is_no_stall(self):
         account = self.account(None)

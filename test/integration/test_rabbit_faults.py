@@ -5,11 +5,13 @@ the cluster is healthy by itself, it is the same one, every queue has three repl
 import json
 import os
 import pathlib
+import shutil
 import signal
 import time
 import unittest
 
 import procs
+from harness import KEEP, has_failed
 from rabbit_load import Load
 from rabbit_net import NetAgents
 from rabbit_servers import has_khepri, wait
@@ -57,7 +59,15 @@ class Faults(unittest.TestCase):
         text = self.pods[0].broker_ctl("eval", "[length(maps:get(nodes, amqqueue:get_type_state(Q))) || Q <- rabbit_amqqueue:list_by_type(quorum)].")
         return json.loads(text)
 
+    def save_logs_if_failed(self):
+        for p in self.pods if KEEP and has_failed(self) else ():
+            to = pathlib.Path(KEEP, self.id(), p.name)
+            to.mkdir(parents=True, exist_ok=True)
+            for path in filter(os.path.exists, (p.agent_log, p.shim_log, p.node.log)):
+                shutil.copy(path, to)
+
     def setUp(self):
+        self.addCleanup(self.save_logs_if_failed)
         self.load.mark()
         self.begin, self.before = time.monotonic(), {row: len(self.agents.logged(row)) for row in ("repair.begin", "repair.joined", "adopt")}
 
@@ -227,13 +237,15 @@ class Faults(unittest.TestCase):
     # ---- the network ----
 
     def cut(self, ways, served=True):
-        for sender, to in ways:
-            self.agents.drop(sender, to)
-        time.sleep(STAYS)
-        if served:
-            confirmed = self.load.account()["confirmed"]
-            wait("somebody takes messages", lambda: self.load.account()["confirmed"] > confirmed + 20, 60)
-        self.agents.mend()
+        with self.load.partition():
+            for sender, to in ways:
+                self.agents.drop(sender, to)
+            time.sleep(STAYS)
+            if served:
+                confirmed = self.load.account()["confirmed"]
+                wait("somebody takes messages", lambda: self.load.account()["confirmed"] > confirmed + 20, 60)
+            self.agents.mend()
+            self.agents.wait_healthy()
 
     def test_10_a_member_cut_off_from_both(self):
         lead, others = self.leader()
@@ -249,12 +261,14 @@ class Faults(unittest.TestCase):
         self.cut([(lead, others[0])], served=False)
 
     def test_90_nothing_was_lost(self):
-        account = self.load.finish()
+        try:
+            account = self.load.finish()
+        finally:
+            type(self).load = Load(self.agents.addresses(), 1, where=self.agents.switch.pid)  # for what comes after each test
+            self.addClassCleanup(self.load.close)
         print(account, flush=True)
         self.assertGreater(account["confirmed"], 100)
         self.assertEqual(account["lost_count"], 0, account)
-        type(self).load = Load(self.agents.addresses(), 1, where=self.agents.switch.pid)  # for what comes after each test
-        self.addClassCleanup(self.load.close)
 
 
 if __name__ == "__main__":
