@@ -107,9 +107,11 @@ class Faults:
     def test_disk_fills(self):
         m = self.replicas()[0]
         ballast = self.fill(os.path.join(m.home, "pg"), 4)
-        found = self.fires("DiskFilling", quoted="is nearly full", runbook=True)
+        try:
+            found = self.fires("DiskFilling", quoted="is nearly full", runbook=True)
+        finally:
+            os.unlink(ballast)  # or every later case would wait for a calm cluster
         self.assertEqual(found["labels"]["pod"], m.name)
-        os.unlink(ballast)
         self.ends("DiskFilling")
 
     def test_repeated_failovers(self):
