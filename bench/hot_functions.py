@@ -5,8 +5,8 @@ The linker puts them side by side. Scattered, they keep most of the program resi
 page that is used. A stale list only costs memory: run this when `./dev bench` shows that the agent has grown.
 Debian 12 and 13 each have a list, and a run writes that of its own system.
 
-A primary and a standby run under callgrind while they archive, relay the database's log and are scraped. Then the agent of a
-RabbitMQ broker does.
+A primary and a standby run under callgrind while they archive, relay the database's log and are scraped. So do a primary and a
+replica of Redis, and the agent of a RabbitMQ broker.
 """
 import argparse
 import contextlib
@@ -15,6 +15,7 @@ import re
 import subprocess
 import sys
 import time
+from typing import Callable
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT / "test" / "integration"))
@@ -22,8 +23,10 @@ sys.path.insert(0, str(ROOT / "test" / "integration"))
 import procs
 from archive_case import ArchivingCluster, ArchivingMember
 from backup_server import TlsMinio
+from harness import Cluster, Member
 from rabbit_beside import Beside
 from rabbit_servers import Servers
+from redis_archive import RecordingCluster, RecordingMember
 
 PERIOD = 10  # seconds between two calls of KeepMemorySmall, each of which ends a profile
 
@@ -37,7 +40,7 @@ def functions_in(profiles: "set[pathlib.Path]") -> "set[str]":
     return {name for path in profiles for name in re.findall(r"(?m)^fn=([\w.]+)", path.read_text())}
 
 
-class ProfiledMember(ArchivingMember):
+class ProfiledMember(Member):
     def start_agent(self) -> None:
         c = self.cluster
         self.write_config()
@@ -45,16 +48,47 @@ class ProfiledMember(ArchivingMember):
         self.agent = procs.Proc(f"{self.name}/agent", argv, self.agent_log, user=c.user, scratch=c.scratch, env=c.environment())
 
 
-class ProfiledCluster(ArchivingCluster):
-    MEMBER = ProfiledMember
+class PostgresqlMember(ProfiledMember, ArchivingMember):
+    pass
+
+
+class RedisMember(ProfiledMember, RecordingMember):
+    pass
+
+
+class Postgresql(ArchivingCluster):
+    MEMBER = PostgresqlMember
     relay = True
 
-    def profiles(self) -> "set[pathlib.Path]":
-        return {path for m in self.members for path in pathlib.Path(m.run_dir).glob("profile.*")}
+
+class Redis(RecordingCluster):
+    MEMBER = RedisMember
+    relay = True
 
 
-def called_functions(build: str) -> "set[str]":
-    with ProfiledCluster(2, build=build, storage="directory", lag="10s") as c:
+def called_after_the_start(c: Cluster, write: "Callable[[], object]") -> "set[str]":
+    def profiles() -> "set[pathlib.Path]":
+        return {path for m in c.members for path in pathlib.Path(m.run_dir).glob("profile.*")}
+    time.sleep(2 * PERIOD)
+    of_the_start = profiles()
+    for _ in range(7):
+        write()
+        for m in c.members:
+            for page in ("/metrics", "/status", "/livez", "/readyz", "/primary"):
+                m.http(page)
+        time.sleep(PERIOD)
+    return functions_in(profiles() - of_the_start)
+
+
+def called_beside_redis(build: str) -> "set[str]":
+    with Redis(2, build=build, profile="default") as c:
+        c.start()
+        primary = c.wait_ready(300)
+        return called_after_the_start(c, lambda: primary.call("INCR", "writes"))
+
+
+def called_beside_postgresql(build: str) -> "set[str]":
+    with Postgresql(2, build=build, storage="directory", lag="10s") as c:
         storage = TlsMinio(pathlib.Path(c.scratch.path, "minio"))
         try:
             storage.start()
@@ -63,15 +97,7 @@ def called_functions(build: str) -> "set[str]":
             c.prepare()
             primary = c.wait_ready(300)
             c.await_archived()
-            time.sleep(2 * PERIOD)
-            of_the_start = c.profiles()
-            for _ in range(7):
-                primary.superuser("DO $$ BEGIN RAISE LOG 'a line'; END $$; SELECT pg_switch_wal()")
-                for m in c.members:
-                    for page in ("/metrics", "/status", "/livez", "/readyz", "/primary"):
-                        m.http(page)
-                time.sleep(PERIOD)
-            return functions_in(c.profiles() - of_the_start)
+            return called_after_the_start(c, lambda: primary.superuser("DO $$ BEGIN RAISE LOG 'a line'; END $$; SELECT pg_switch_wal()"))
         finally:
             storage.stop()
 
@@ -112,7 +138,7 @@ def main() -> None:
     link = output("ninja", "-C", build, "-t", "commands", "agent/mainstay").splitlines()[-1]
     if not (used := re.search(r"--section-ordering-file,(\S+)", link)):
         sys.exit(f"the agent in {build} is linked without a list: it needs the preset release, and ld.gold")
-    sections = sections_of(called_beside_a_broker() | called_functions(build), build)
+    sections = sections_of(called_beside_redis(build) | called_beside_a_broker() | called_beside_postgresql(build), build)
     if not sections:
         sys.exit("callgrind wrote no profile: has KeepMemorySmall been renamed?")
     pathlib.Path(used[1]).write_text("# Written by ./dev bench --hot-functions; do not edit.\n" + "".join(f"{name}\n" for name in sorted(sections)))
