@@ -251,7 +251,7 @@ def contend(a, o, result):
 def parse(argv):
     p = argparse.ArgumentParser(prog="./dev bench --peers redis", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--only", action="append", choices=PARTS, help="this part; may be repeated")
-    p.add_argument("--contender", action="append", metavar="WORD", help="only those whose name has this word; may be repeated")
+    p.add_argument("--contender", action="append", metavar="WORD", help="only those whose name has this word; may be repeated; only prints")
     p.add_argument("--runs", type=int, default=5, help="of each fault (default 5; isolation at most 2)")
     p.add_argument("--cut", type=float, default=45, help="seconds of isolation (default 45)")
     p.add_argument("--idle", type=float, default=60, help="seconds for which idle processes are watched (default 60)")
@@ -275,9 +275,9 @@ def main(argv):
             contend(a, o, result)
     if not o.only or "scrape" in o.only:
         result["scrape"] = measure_scrapes(o)
-    if not o.no_write:
-        write(result, {"measured": datetime.date.today().isoformat(), "load": round(load, 1), "redis": version(), "cut": o.cut,
-                       "pause": o.pause, "idle": o.idle})
+    if not o.no_write and not o.contender:
+        write(result, o.only or PARTS, {"measured": datetime.date.today().isoformat(), "load": round(load, 1), "redis": version(), "cut": o.cut,
+                                        "pause": o.pause, "idle": o.idle})
     else:
         out(json.dumps(result, indent=1))
     return 0

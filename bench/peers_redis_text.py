@@ -29,7 +29,7 @@ def faults(result):
     went_on = [result.get("isolation", {}).get(who, {}).get("went_on_s") for who in WHO]
     last = ["| the isolated one took writes for, s | " + " | ".join(f"{s['median']:.1f}" if s else "" for s in went_on) + " |"] if any(went_on) else []
     return ["| | " + " | ".join(WHO) + " |", "|---" * (len(WHO) + 1) + "|",
-            *[f"| {TITLES[part]} | " + " | ".join(cell(result[part][who]) if who in result[part] else "" for who in WHO) + " |" for part in parts], *last, ""] if parts else []
+            *[f"| {TITLES[part]} | " + " | ".join(cell(result[part][who]) if who in result[part] else "did not recover" for who in WHO) + " |" for part in parts], *last, ""] if parts else []
 
 
 def gave_up(result):
@@ -61,20 +61,25 @@ def footprint(result, facts):
 
 def table(data):
     f = data["facts"]
-    text = [BEGIN, "", f"Measured {f['measured']}{origin.text(f['load'])} with Redis {f['redis']}. The table gives the median of the seconds without writes. "
+    origins = " and ".join(sorted(set(data["origins"].values())))
+    text = [BEGIN, "", f"Measured {origins} with Redis {f['redis']}. The table gives the median of the seconds without writes. "
             f"The isolation lasts {f['cut']:.0f} s. Sentinel's number is its down-after-milliseconds.", ""]
     return "\n".join(text + faults(data["result"]) + gave_up(data["result"]) + restarts(data["result"]) + footprint(data["result"], f) + [END])
 
 
-def write(result, facts):
+def write(result, parts, facts):
     try:
         with open(JSON_FILE, encoding="utf-8") as f:
             data = json.load(f)
     except OSError:
-        data = {"result": {}}
-    data["result"].pop("gave_up", None)
-    for part, by in result.items():
-        data["result"][part] = {**data["result"].get(part, {}), **by}
-    data["facts"] = facts
+        data = {"result": {}, "origins": {}, "facts": facts}
+    # A part is replaced whole: a contender that did not recover must not keep the figure of an earlier run.
+    failed = {what: why for what, why in data["result"].get("gave_up", {}).items() if what.partition(", ")[2] not in parts}
+    data["result"]["gave_up"] = {**failed, **result.get("gave_up", {})}
+    for part in parts:
+        data["result"][part] = result.get(part, {})
+        data["origins"][part] = facts["measured"] + origin.text(facts["load"])
+    kept = [name for name, part in (("cut", "isolation"), ("idle", "beside")) if part not in parts]
+    data["facts"] = {**facts, **{name: data["facts"][name] for name in kept}}
     marks.keep(JSON_FILE, data)
     marks.put(TEXT_FILE, BEGIN, END, table(data), f"{TITLE}\n\n`./dev bench --peers redis`; bench/peers_redis.py says what is measured and how.")
