@@ -45,8 +45,14 @@ def restarts(result):
             f"| keys left on the worst member | {' | '.join(left)} |", ""]
 
 
-def footprint(result, facts):
-    text = []
+def origins(data, *parts):
+    return " and ".join(sorted({data["origins"][part] for part in parts if part in data["origins"]}))
+
+
+def footprint(data):
+    result, facts, text = data["result"], data["facts"], []
+    if measured := origins(data, "beside", "scrape"):
+        text += [f"The next figures were measured {measured}.", ""]
     if "beside" in result:
         text += [f"This is what an idle agent or Sentinel takes, on the worst member over {facts['idle']:.0f} s:", "", "| | RSS (PSS), MiB | CPU, s/min |", "|---|---|---|"]
         for who, parts in result["beside"].items():  # the shim's are as beside PostgreSQL
@@ -61,10 +67,9 @@ def footprint(result, facts):
 
 def table(data):
     f = data["facts"]
-    origins = " and ".join(sorted(set(data["origins"].values())))
-    text = [BEGIN, "", f"Measured {origins} with Redis {f['redis']}. The table gives the median of the seconds without writes. "
+    text = [BEGIN, "", f"Measured {origins(data, *TITLES, 'restart')} with Redis {f['redis']}. The table gives the median of the seconds without writes. "
             f"The isolation lasts {f['cut']:.0f} s. Sentinel's number is its down-after-milliseconds.", ""]
-    return "\n".join(text + faults(data["result"]) + gave_up(data["result"]) + restarts(data["result"]) + footprint(data["result"], f) + [END])
+    return "\n".join(text + faults(data["result"]) + gave_up(data["result"]) + restarts(data["result"]) + footprint(data) + [END])
 
 
 def write(result, parts, facts):
