@@ -31,7 +31,7 @@ def through_service(fault):
 
 
 def rows(name, contenders, digits):
-    """Of one run of ./dev bench --peers, with as many digits as docs/BENCHMARKS.md shows."""
+    """Of ./dev bench --peers, with as many digits as docs/BENCHMARKS.md shows."""
     result = recorded(name)["result"]
     for title, pattern in contenders:
         found = [r for *_, fault in FAULTS for who, r in result[fault].items() if re.fullmatch(pattern, who)]
@@ -42,16 +42,17 @@ def rows(name, contenders, digits):
 
 def figures():
     bench = recorded("benchmarks.json")
+    redis = recorded("peers_redis.json")["result"]["beside"]["mainstay default"]["agent"]
     crash, death, switchover = (through_service(case) for _, case, _ in FAULTS)
     return "\n".join([
         "| seconds without writes | " + " | ".join(title for title, *_ in FAULTS) + " |", "|---" * (len(FAULTS) + 1) + "|",
         *rows("peers_failover.json", POSTGRESQL, 1), *rows("peers_redis.json", REDIS, 2), "",
-        "These are medians from one run [beside Patroni](docs/BENCHMARKS.md#failovers-beside-patroni) and one "
-        "[beside Sentinel](docs/BENCHMARKS.md#redis-beside-sentinel), which also count lost writes.",
+        "These are medians from the comparisons [with Patroni](docs/BENCHMARKS.md#failovers-beside-patroni) and "
+        "[with Sentinel](docs/BENCHMARKS.md#redis-beside-sentinel), which also count lost writes.",
         f"They have small databases on {bench['machine']['cpus']} cores, clients that connect directly, and default timings unless the row names others.",
         f"[Through a Kubernetes Service](docs/BENCHMARKS.md#through-the-service), PostgreSQL's three figures are {crash}, {death} and {switchover} s.",
         "Outages are longer under load, and for [a driver's pool that pauses between attempts](docs/RELIABILITY.md#pods-on-kubernetes).",
-        f"An idle agent takes {bench['memory']['idle']['agent_rss_mib']:.1f} MiB.", ""])
+        f"An idle agent takes {bench['memory']['idle']['agent_rss_mib']:.1f} MiB beside PostgreSQL, and {redis['rss_mib']:.1f} MiB beside Redis.", ""])
 
 
 def main():
