@@ -1,3 +1,7 @@
+if(NOT MAINSTAY_SANITIZE)
+  mainstay_script_test(NAME tidy_toolchain COMMAND test_toolchain.py -v LABELS tidy TIMEOUT 120)
+endif()
+
 # `./dev package`. These make their own optimised builds, whichever build lists them.
 if(MAINSTAY_SANITIZE OR NOT MAINSTAY_AGENT OR NOT MAINSTAY_RPC)
   return()
