@@ -15,16 +15,39 @@ from target import run
 ROOT = Path(__file__).resolve().parents[1]
 CODENAMES = {"debian12": "bookworm", "debian13": "trixie"}  # the releases that get a package, oldest first
 LOCAL_CAS = "/usr/local/share/ca-certificates"  # behind a proxy, mirrors and PyPI are trusted only with those of this machine
+# No release of Debian has the compiler, CMake and Python of this project. Its ./dev fetches them with this machine's micromamba, and
+# trusts this machine's authorities for that: a fresh system has none, and the fetched Python knows only the public ones.
+MICROMAMBA, AUTHORITIES = "/usr/local/bin/micromamba", "/usr/local/share/mainstay/authorities.pem"
+TRUST = tuple(f"{name}={AUTHORITIES}" for name in ("SSL_CERT_FILE", "MAMBA_SSL_VERIFY", "PIP_CERT"))
 SUDO = () if os.geteuid() == 0 else ("sudo",)  # only for that system, so the files of this checkout stay the user's
 # Mounts and processes end with their namespaces, so nothing of this machine is below the root when that is deleted.
 UNSHARE = (*SUDO, "setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--propagation", "private", "--pid", "--ipc", "--kill-child", "--mount-proc")
 # The root is moved over /, as at boot: after a plain chroot, the kernel refuses user namespaces.
 ENTER = """mount --bind "$0" "$0"; mount -t proc proc "$0/proc"; mount -t sysfs -o ro sysfs "$0/sys"; mount --rbind /dev "$0/dev"; mount -t tmpfs shm "$0/dev/shm"
-cd "$0"; mount --move . /; chroot . env -i -C /mainstay HOME=/root PATH=/usr/sbin:/usr/bin PYTHONDONTWRITEBYTECODE=1 "$@"; exit"""
+cd "$0"; mount --move . /; chroot . env -i -C /mainstay HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin PYTHONDONTWRITEBYTECODE=1 "$@"; exit"""
 
 
 def permitted() -> bool:
     return bool(shutil.which(UNSHARE[0])) and subprocess.run([*UNSHARE, "true"], capture_output=True, timeout=300, check=False).returncode == 0
+
+
+def lent() -> dict[str, str]:
+    """{path in the other system: this machine's file}. mamba and conda cannot be copied as one file."""
+    micromamba, authorities = shutil.which("micromamba"), os.environ.get("SSL_CERT_FILE") or "/etc/ssl/certs/ca-certificates.crt"
+    if not micromamba:
+        raise standin.CannotHere("a build with another Debian fetches GCC, CMake and Python with micromamba, which is not on the PATH; install it")
+    if not os.path.isfile(authorities):
+        raise standin.CannotHere(f"a build with another Debian needs the certificate authorities in {authorities}; install ca-certificates, or correct SSL_CERT_FILE")
+    return {MICROMAMBA: micromamba, AUTHORITIES: authorities}
+
+
+def cannot() -> str:
+    """Why this machine cannot build with another Debian, or nothing."""
+    try:
+        lent()
+    except standin.CannotHere as reason:
+        return str(reason)
+    return "" if permitted() else "a build with another Debian needs root or sudo, and the permission to create namespaces; run it as root or in a privileged container"
 
 
 def sources(release: str) -> list[str]:
@@ -77,9 +100,12 @@ class System:
             yield
 
     def provide(self) -> None:
-        """The first call installs a system that has only apt. Each call copies the checkout as it is now, and keeps the system's build folder."""
+        """The first call installs a system that has only apt and micromamba. Each call copies the checkout as it is now, and keeps the system's build folder."""
+        files = lent()
         if not self.root.exists():
             self.bootstrap()
+        for there, here in files.items():
+            run(*SUDO, "install", "-D", "-m", "755" if there == MICROMAMBA else "644", here, f"{self.root}{there}")
         mirror(ROOT, self.checkout)
 
     def bootstrap(self) -> None:
@@ -94,8 +120,8 @@ class System:
 
     def argv(self, *command: str) -> list[str]:
         """Runs in the copy of the checkout. The command may begin with NAME=VALUE."""
-        proxies = [f"{name}={value}" for name, value in os.environ.items() if name.lower().endswith("_proxy")]
-        return [*UNSHARE, "sh", "-euc", ENTER, str(self.root), *proxies, *command]
+        proxies = [f"{name}={value}" for name, value in os.environ.items() if name.lower().endswith("_proxy") or name == "PIP_INDEX_URL"]
+        return [*UNSHARE, "sh", "-euc", ENTER, str(self.root), *proxies, *TRUST, *command]
 
 
 def cached(release: str) -> System:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Makes everything that a user installs into one folder, with its checksums in SHA256SUMS (docs/RELEASING.md).
 
   image     mainstay-agent-V.oci.tar                the agent's image, all architectures in one index
@@ -63,7 +63,7 @@ def arguments() -> argparse.Namespace:
                         help="12, 13 or both, with a comma (default: this machine's; with --update both)")
     parser.add_argument("--only", type=some_of(PARTS), action="extend", metavar="PARTS", help="some of the above, with commas (default: all)")
     parser.add_argument("--out", type=Path, default=ROOT / "build" / "package", metavar="DIR", help="the folder (default: build/package)")
-    parser.add_argument("--update", action="store_true", help="first upgrade the libraries that are linked in, also on this machine: for a release")
+    parser.add_argument("--update", action="store_true", help="first upgrade Debian's libraries that are linked in, also on this machine: for a release")
     parser.add_argument("--reproduce", action="store_true", help="then build again, elsewhere and without the compiler cache, and fail if a byte differs")
     parser.add_argument("--needs", action="store_true", help=argparse.SUPPRESS)  # for ./dev: a line of packages to install, and one to upgrade
     parser.add_argument("--local", action="store_true", help=argparse.SUPPRESS)  # leave out what another Debian builds
@@ -154,6 +154,8 @@ def package(args: argparse.Namespace) -> None:
         reproduce.check(args.out, [path.name for path in own], local_options(args, args.own_parts), args.epoch)
     if {"image", "cli"} & set(args.only) and args.newest != f"debian{DEBIANS[-1]}" and not args.local:
         print(f"package: not fit for a release, as it has the libraries of {args.newest}; --debian {DEBIANS[-1]} links newer ones", file=sys.stderr)
+    if args.update and (versions := sorted({p.source_version for made in targets for p in notices.linked(made.build) if p.origin != "deb"})):
+        print(f"package: libstdc++ and libgcc are those of GCC {', '.join(versions)}, which apt does not upgrade; docs/RELEASING.md says how to renew it", file=sys.stderr)
     if old:
         print("package: not fit for a release, as these are out of date; ./dev package --update upgrades them:", *old, sep="\n    ", file=sys.stderr)
 
@@ -162,9 +164,8 @@ def main() -> int:
     args = arguments()
     foreign = [arch for arch in args.arch if programs.is_foreign(arch)]
     try:
-        if args.others and not debian_root.permitted():
-            raise standin.CannotHere(f"a build with {' and '.join(args.others)} needs root or sudo, and the permission to create namespaces; "
-                                     "run it as root or in a privileged container, or give --debian this machine's release")
+        if args.others and (why := debian_root.cannot()):
+            raise standin.CannotHere(f"{why}, or give --debian this machine's release in place of {' and '.join(args.others)}")
         if foreign and (args.built or args.others) and archive.architecture() != "amd64":
             raise standin.CannotHere(f"only an amd64 machine builds for another architecture; on arm64 give --arch arm64 (this is {archive.architecture()})")
         if args.needs:

@@ -22,7 +22,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      # ./dev fetches GCC, CMake and Python with it, here and in Debian 13, and the tools that push and sign.
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: ./dev package --update --reproduce

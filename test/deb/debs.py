@@ -34,12 +34,12 @@ def make(out, version=VERSION, build=BUILD, arch=ARCH):
         return deb.build(build, arch, version, EPOCH, pathlib.Path(out))
     script = f"import deb; print(deb.build(deb.ROOT / 'build/release', {arch!r}, {version!r}, {EPOCH}, deb.ROOT / 'build/test-debs'))"
     with compiled() as system:
-        made = run(*system.argv("DEBFULLNAME=test", "DEBEMAIL=test@localhost", "PYTHONPATH=package", "python3", "-c", script))
+        made = run(*system.argv("DEBFULLNAME=test", "DEBEMAIL=test@localhost", "PYTHONPATH=package", "build/venv/bin/python3", "-c", script))
         return pathlib.Path(shutil.move(f"{system.root}{made.strip()}", out))
 
 
 if __name__ == "__main__" and RELEASE != target.distribution():
-    if why := cannot():
+    if why := cannot() or debian_root.cannot():
         print(why)
         sys.exit(3)
     with compiled() as there:

@@ -1,5 +1,5 @@
-#!/usr/bin/python3
-"""The README's two commands on a fresh Debian 13: a root file system that has only apt, and a copy of this checkout.
+#!/usr/bin/env python3
+"""The README's two commands on a fresh Debian 13: a root file system that has only apt and micromamba, and a copy of this checkout.
 
 MAINSTAY_DEBIAN_ROOT=DIR keeps that system, and a later run goes on with it.
 """
@@ -14,8 +14,8 @@ from machines import debian_root, run
 class FirstRun(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if debian_root.SUDO or not debian_root.permitted():
-            raise unittest.SkipTest("it needs root and namespaces")
+        if why := "it needs root" if debian_root.SUDO else debian_root.cannot():
+            raise unittest.SkipTest(why)
         folder = os.environ.get("MAINSTAY_DEBIAN_ROOT") or cls.enterClassContext(tempfile.TemporaryDirectory(dir="/var/tmp")) + "/root"
         cls.system = debian_root.System(pathlib.Path(folder).resolve(), "debian13")
         cls.system.provide()

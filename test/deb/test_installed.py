@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """docs/BY_HAND.md on fresh machines: apt installs the package, a real systemd runs its units, and the page's blocks run as they stand."""
 import atexit
 import json
@@ -364,7 +364,7 @@ class Pool(Case):
 
 
 if __name__ == "__main__":
-    if why := machines.cannot():
+    if why := machines.cannot() or (machines.RELEASE != machines.target.distribution() and machines.debian_root.cannot()):
         print(why)
         sys.exit(3)
     signal.signal(signal.SIGTERM, signal.default_int_handler)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A package for Debian 12 and 13: image and command line have the libraries of 13, and run on this machine, on Debian 11 and without any glibc."""
 import json
 import os
@@ -16,8 +16,8 @@ OUT = IMAGE = None
 
 def setUpModule():
     global OUT, IMAGE
-    if debian_root.SUDO or not debian_root.permitted():
-        print("another Debian needs root and namespaces")
+    if why := "another Debian needs root" if debian_root.SUDO else debian_root.cannot():
+        print(why)
         sys.exit(3)
     OUT = package("--debian", "12,13", "--arch", NATIVE, "--only", "image,cli,deb,library,sbom")
     IMAGE = images(OUT)[NATIVE][1]
