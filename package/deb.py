@@ -37,7 +37,7 @@ SCRIPTS = ("postinst", "prerm", "postrm")
 COPYRIGHT = """Mainstay is copyright its contributors, and licensed under the Apache License, Version 2.0:
 see /usr/share/common-licenses/Apache-2.0.
 
-Its programs contain the following libraries of Debian, under their own licences.
+Its programs contain the following libraries, under their own licences.
 
 """
 

@@ -1,4 +1,4 @@
-"""Builds the programs of one architecture so that their bytes depend on nothing but the sources and Debian's packages."""
+"""Builds the programs of one architecture so that their bytes depend on nothing but the sources, the compiler and Debian's packages."""
 import hashlib
 import os
 import re

@@ -16,13 +16,22 @@ UNKNOWN = {"downloadLocation": "NOASSERTION", "filesAnalyzed": False}
 
 
 def describe(package: notices.Package) -> dict[str, Any]:
-    """Scanners find Debian's advisories by `distro` and `upstream`."""
-    system = platform.freedesktop_os_release()
-    qualifiers = {"arch": package.arch, "distro": f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}", "upstream": f"{package.source}@{package.source_version}"}
-    purl = f"pkg:deb/{system['ID']}/{urllib.parse.quote(package.name)}@{urllib.parse.quote(package.version)}?{urllib.parse.urlencode(qualifiers)}"
-    return {"SPDXID": "SPDXRef-deb-" + re.sub(r"[^A-Za-z0-9.]", "-", package.name), "name": package.name, "versionInfo": package.version, **UNKNOWN,
-            "supplier": "Organization: Debian", "sourceInfo": f"built from the source package {package.source} {package.source_version}",
-            "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl", "referenceLocator": purl}]}
+    """Scanners find Debian's advisories by `distro` and `upstream`, and those of another GCC by its CPE."""
+    name, references = f"{urllib.parse.quote(package.name)}@{urllib.parse.quote(package.version)}", []
+    if package.origin == "deb":
+        system = platform.freedesktop_os_release()
+        qualifiers = {"arch": package.arch, "distro": f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}", "upstream": f"{package.source}@{package.source_version}"}
+        purl = f"pkg:deb/{system['ID']}/{name}?{urllib.parse.urlencode(qualifiers)}"
+        facts = {"supplier": "Organization: Debian", "sourceInfo": f"built from the source package {package.source} {package.source_version}"}
+    else:
+        purl = f"pkg:{package.origin}/{name}"
+        facts = {"supplier": "NOASSERTION", "sourceInfo": f"the runtime of GCC {package.source_version}", "licenseDeclared": "GPL-3.0-or-later WITH GCC-exception-3.1"}
+        references.append({"referenceCategory": "SECURITY", "referenceType": "cpe23Type", "referenceLocator": f"cpe:2.3:a:gnu:gcc:{package.source_version}:*:*:*:*:*:*:*"})
+        if package.origin == "conda":
+            purl += "?" + urllib.parse.urlencode({"build": package.build, "channel": package.maintainer, "subdir": package.arch})
+            facts["supplier"] = f"Organization: {package.maintainer}"
+    return {"SPDXID": f"SPDXRef-{package.origin}-" + re.sub(r"[^A-Za-z0-9.]", "-", package.name), "name": package.name, "versionInfo": package.version, **UNKNOWN,
+            **facts, "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl", "referenceLocator": purl}, *references]}
 
 
 def relationship(one: str, kind: str, other: str, comment: str = "") -> dict[str, str]:

@@ -12,6 +12,7 @@ from target import run
 
 ARCH = "arm64"
 # What ends up in the programs, for every architecture. `./dev package --update` upgrades these on this machine.
+# Debian's libstdc++ and libgcc are in the programs only where Debian's GCC builds them, as for arm64.
 LIBRARIES = ("libc6", "libc6-dev", "libstdc++-{gcc}-dev", "libgcc-{gcc}-dev", "libgrpc++-dev", "libgrpc-dev", "libprotobuf-dev", "libabsl-dev", "libre2-dev",
              "libc-ares-dev", "libboost{boost}-dev", "libssl-dev", "zlib1g-dev", "libzstd-dev", "nlohmann-json3-dev", "libyaml-cpp-dev", "libcli11-dev",
              "libpq-dev", "libhiredis-dev", "librabbitmq-dev", "erlang-dev", "postgresql-server-dev-{postgresql}")
@@ -105,9 +106,12 @@ def installed_at(root: str) -> float:
 
 
 def outdated(packages: list[notices.Package]) -> list[str]:
-    """Those of which this machine's apt knows a newer source. All architectures are built from the same."""
+    """Those of which this machine's apt knows a newer source. All architectures are built from the same. apt knows nothing of another GCC's runtime."""
     names = (*libraries(), "ca-certificates")
-    shown = run("apt-cache", "show", "--no-all-versions", *(p.name for p in packages if p.name in names))
+    packages = [p for p in packages if p.origin == "deb" and p.name in names]
+    if not packages:
+        return []
+    shown = run("apt-cache", "show", "--no-all-versions", *(p.name for p in packages))
     newest = {}
     for stanza in shown.strip().split("\n\n"):
         fields = dict(line.split(": ", 1) for line in stanza.splitlines() if ": " in line and not line.startswith(" "))

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Debian package as a file: what it holds, what lintian says, and that it comes out the same twice."""
 import os
 import pathlib
@@ -64,7 +64,7 @@ class Contents(unittest.TestCase):
 
     def test_the_copyright_names_what_is_linked_in(self):
         text = (self.tree / "usr/share/doc/mainstay/copyright").read_text()
-        for library in ("libssl-dev", "libgrpc-dev", "libpq-dev", "libzstd-dev", "prometheus-cpp"):
+        for library in ("libssl-dev", "libgrpc-dev", "libpq-dev", "libzstd-dev", "prometheus-cpp", "libgcc", "libstdc"):
             self.assertIn(library, text)
 
 

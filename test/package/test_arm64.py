@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What is cross-built for arm64, under qemu: the image's programs through a failover, and the unit tests in which the architecture matters."""
 import concurrent.futures
 import json
@@ -43,6 +43,8 @@ class Files(unittest.TestCase):
     def test_the_sbom_names_what_was_linked(self):
         listed = {p["name"]: p["versionInfo"] for p in json.loads((OUT / f"mainstay-agent-{VERSION}-linux-arm64.spdx.json").read_text())["packages"]}
         self.assertTrue(files_with(listed["libssl-dev"].partition("-")[0] + "\0", IMAGES["arm64"][1] / "bin"))
+        gcc = output("aarch64-linux-gnu-g++", "-dumpversion").strip()
+        self.assertEqual({name for name in listed if name.startswith(("libgcc", "libstdc"))}, {f"libgcc-{gcc}-dev", f"libstdc++-{gcc}-dev"})
         link = output("ninja", "-C", BUILD, "-t", "commands", "agent/mainstay-portable").splitlines()[-1].split()
         for name in ("libc.a", "libstdc++.a", "libgcc_eh.a"):  # not the cross compiler's own
             path = output("aarch64-linux-gnu-g++", *(word for word in link if word.startswith(("-B", "--sysroot"))), f"-print-file-name={name}")

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`./dev package` for this machine's architecture: its folder, what scanners find, and the library."""
 import dataclasses
 import json
@@ -15,6 +15,7 @@ import programs
 import reproduce
 import standin
 import sysroot
+import target
 
 BUILD = ROOT / "build" / "release"
 PLATFORM = f"{VERSION}-linux-{NATIVE}"
@@ -30,6 +31,11 @@ def setUpModule():
 def listed():
     """{package: version} of the SBOM."""
     return {p["name"]: p["versionInfo"] for p in json.loads((OUT / f"mainstay-agent-{PLATFORM}.spdx.json").read_text())["packages"] if p["name"] != "mainstay"}
+
+
+def listed_of_debian():
+    others = {p.name for p in notices.linked(BUILD) if p.origin != "deb"}
+    return {name: version for name, version in listed().items() if name not in others}
 
 
 class Folder(unittest.TestCase):
@@ -79,15 +85,29 @@ class Materials(unittest.TestCase):
     def test_every_header_that_was_compiled_is_of_a_listed_library(self):
         objects = [name for name in output("ninja", "-C", BUILD, "-t", "inputs", "agent/mainstay").split() if name.endswith((".o", ".gch"))]
         headers = {os.path.realpath(word) for word in set(output("ninja", "-C", BUILD, "-t", "deps", *objects).split()) if word.startswith("/usr/")}
+        headers = {header for header in headers if not header.startswith("/usr/local/")}  # of a GCC that was installed there
         owners = {line.partition(":")[0] for line in output("dpkg", "-S", *headers).splitlines()} - {"linux-libc-dev"}  # the kernel's interface: no code
         self.assertGreater(len(owners), 15)
         sources = set(output("dpkg-query", "-W", "-f", "${source:Package}\n", *owners).split())
         self.assertEqual(sources - {p.source for p in notices.linked(BUILD) if p.name in listed()}, set())
-        self.assertEqual(set(listed()) - set(sysroot.libraries()), {"ca-certificates", "prometheus-cpp"}, "--update would leave these out")
+        self.assertEqual(set(listed_of_debian()) - set(sysroot.libraries()), {"ca-certificates", "prometheus-cpp"}, "--update would leave these out")
 
     def test_the_listed_openssl_is_the_one_in_the_program(self):
         programs_ = images(OUT)[NATIVE][1] / "bin"
         self.assertEqual(files_with(listed()["libssl-dev"].partition("-")[0] + "\0", programs_), [str(programs_ / "mainstay")])
+
+    def test_the_listed_runtime_is_that_of_the_compiler(self):
+        version, root = output("g++", "-dumpfullversion").strip(), images(OUT)[NATIVE][1]
+        runtime = {name: number.partition("-")[0] for name, number in listed().items() if name.startswith(("libgcc", "libstdc"))}
+        self.assertEqual(list(runtime.values()), [version, version], runtime)
+        for text in ("GCC RUNTIME LIBRARY EXCEPTION", "The licence GPL-3\n", *runtime):
+            self.assertTrue(files_with(text, root), text)
+
+    def test_no_program_needs_the_shared_libraries_of_the_compiler(self):
+        made = target.of(BUILD)
+        for program, needed in ((target.AGENT, {"libc.so.6", "libm.so.6"}), (target.SHIM, set()), (target.PORTABLE, set())):
+            self.assertLessEqual(made.needed(program), needed, program)
+            self.assertNotRegex(output("readelf", "-d", BUILD / program), r"\(R(UN)?PATH\)")
 
     def test_syft_finds_the_same_in_image_and_sbom(self):
         tools = pathlib.Path(standin.cache("syft"))
@@ -104,7 +124,7 @@ class Materials(unittest.TestCase):
         for source in (("scan", "--from", "oci-dir", layout), ("convert", OUT / f"mainstay-agent-{PLATFORM}.spdx.json")):
             report = json.loads(output(tools / "bin/syft", *source, "-o", "syft-json", env={**os.environ, "SYFT_CHECK_FOR_APP_UPDATE": "false"}))
             found = {p["name"]: p for p in report["artifacts"] if p["type"] == "deb"}
-            self.assertEqual({name: p["version"] for name, p in found.items()}, listed(), source)
+            self.assertEqual({name: p["version"] for name, p in found.items()}, listed_of_debian(), source)
             self.assertRegex(found["libssl-dev"]["purl"], rf"^pkg:deb/debian/libssl-dev@.*distro=debian-{DEBIAN}.*upstream=openssl")
 
     def test_a_library_that_debian_has_replaced_is_named(self):
