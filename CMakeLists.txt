@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)  # 3.25 for the library alone; see below
 set(parent_version "${CMAKE_PROJECT_VERSION}")
 project(mainstay VERSION 0.3.0 LANGUAGES CXX
   DESCRIPTION "Primary election, fencing and care for PostgreSQL, Redis and RabbitMQ")
@@ -15,7 +15,7 @@ option(MAINSTAY_AGENT "Build the agent's libraries, not only those of the electi
 option(MAINSTAY_RPC "Build what needs gRPC or libpq, so the agent itself (OFF: sanitized builds, which test the rest)" ON)
 # What another compiler finds must not stop a user. .ci/run turns this on with any compiler.
 set(known_compiler OFF)
-if(PROJECT_IS_TOP_LEVEL AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)[.]")
+if(PROJECT_IS_TOP_LEVEL AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)[.]")
   set(known_compiler ON)
 endif()
 option(MAINSTAY_WERROR "Warnings are errors" ${known_compiler})
@@ -41,7 +41,19 @@ elseif(parent_version STREQUAL "")  # project() has given ours to a parent that 
   endforeach()
 endif()
 string(COMPARE EQUAL "${CMAKE_BUILD_TYPE}" Quick MAINSTAY_QUICK)  # the preset of that name
-set(CMAKE_CXX_STANDARD 20)
+if(MAINSTAY_AGENT OR MAINSTAY_TESTS)
+  cmake_minimum_required(VERSION 4.4)
+  # Debian has no GCC 16 that compiles for arm64, so that build has its own.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+    message(FATAL_ERROR "Mainstay's agent and tests need GCC 16, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. Build with `./dev build`, "
+      "or build the library alone with -DMAINSTAY_AGENT=OFF -DMAINSTAY_TESTS=OFF.")
+  endif()
+  set(CMAKE_C_STANDARD 23)
+  set(CMAKE_CXX_STANDARD 23)
+else()  # the library goes into other people's builds, and those that worked with a released version must go on working
+  set(CMAKE_CXX_STANDARD 20)
+endif()
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and the scan would preprocess every file once more
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

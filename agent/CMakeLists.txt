@@ -33,6 +33,13 @@ endforeach()
 target_link_libraries(mainstay PRIVATE mainstay_dep_static)
 # Not mainstay_dep_static: after -static-libstdc++, g++ asks for shared libraries again.
 target_link_options(mainstay-portable PRIVATE -static-pie -Wl,--gc-sections)
+set_target_properties(mainstay-portable PROPERTIES SKIP_BUILD_RPATH ON)  # a static program that has one crashes at its start
+# A libstdc++ that was built for a glibc before 2.34 refers to these weakly, which takes nothing out of an archive: threads would not start.
+foreach(name create join detach once key_create key_delete getspecific setspecific mutex_lock mutex_unlock cond_wait cond_signal cond_broadcast
+    cond_destroy rwlock_rdlock rwlock_wrlock rwlock_unlock)
+  target_link_options(mainstay-portable PRIVATE LINKER:--undefined=pthread_${name})
+endforeach()
+target_link_options(mainstay-portable PRIVATE LINKER:--undefined=sched_yield,--undefined=__cxa_thread_atexit_impl)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
   # glibc's archive reaches only 32 KiB of the table of addresses, and only mold keeps ours that small. The cross compiler finds it by -B.
   target_link_options(mainstay-portable PRIVATE -B/usr/libexec/mold)
@@ -43,8 +50,8 @@ endif()
 find_program(MAINSTAY_GOLD ld.gold)
 mark_as_advanced(MAINSTAY_GOLD)
 if(MAINSTAY_STATIC AND MAINSTAY_GOLD AND NOT MAINSTAY_QUICK AND NOT MAINSTAY_SANITIZE)
-  # A quarter of the symbols have other names with the compiler and the libraries of Debian 13.
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 14)
+  # Many symbols have other names with the libraries of Debian 13.
+  if(absl_VERSION VERSION_LESS 20230000)
     set(hot ${CMAKE_CURRENT_SOURCE_DIR}/hot_functions.txt)
   else()
     set(hot ${CMAKE_CURRENT_SOURCE_DIR}/hot_functions_debian13.txt)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """bench/awake.py COMMAND...: runs a benchmark while no core may sleep, as the kernel's idle=poll would have it. Needs root.
 
 A virtual core that sleeps must queue on its host at each wake-up, and a failover is a chain of wake-ups. Here a loop on each core takes the time

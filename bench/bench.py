@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench: measure, compare with bench/budgets.json, write docs/BENCHMARKS.md and docs/benchmarks.json.
 
 Parts (choose with --only, default all):
@@ -215,7 +215,7 @@ def program(o, name):
 def measure_fence(o):
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "fence.json")
-        argv = ["/usr/bin/python3", os.path.join(ROOT, "bench", "fence", "fence.py"), os.path.join(o.build, "agent", "shim", "mainstay-shim"),
+        argv = [sys.executable, os.path.join(ROOT, "bench", "fence", "fence.py"), os.path.join(o.build, "agent", "shim", "mainstay-shim"),
                 "--fences", str(o.fences), "--json", path]
         with Progress(f"fence: {o.fences} fences under write load"):
             r = subprocess.run(argv, capture_output=True, text=True, timeout=3600, check=False)

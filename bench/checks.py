@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --checks: what the agent's probes and health checks cost the server and the agent, with few tables and with many.
 
 Each table has a serial key that has been used, and one client writes a row each second, so that the sequences are checked as often as they ever are.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --coordinator: one coordinator over ten thousand agents.
 
 The agents are made up, in one process, each with an address of its own, and speak the real Agent.Watch over gRPC: a status a second each, as real

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --dead-node: what election.dead_node gains when the primary's node dies, and whether it causes needless failovers.
 
 Three members of PostgreSQL with the default profile, each with a network and a disk of its own; once as delivered, and once with

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The servers that the charts install by default. As a program: fetches the server of one engine, and prints the variables that lead the
 benchmarks to it. It prints none if the caller has set one of them to another server."""
 import os

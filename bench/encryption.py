@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --tls: what TLS between the members' servers costs, for PostgreSQL and Redis.
 
 Two clusters of three members differ only in `tls.database`, and take turns in each round. The clients use plain text.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --first-run: what a newcomer waits for, in the last commit and, if wanted, beside an earlier one.
 
 Each commit gets a clone of its own with nothing built and empty caches; Debian's packages are installed already.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Bad clients of HTTP, or with --grpc of gRPC, against a primary's agent: do the renewals of its lock notice?
 
     bench/hostile.py [--grpc] [--build DIR] [--seconds N] [--out FILE.json]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --hot-functions: writes agent/hot_functions*.txt, the functions that an agent runs all the time.
 
 The linker puts them side by side. Scattered, they keep most of the program resident, because the kernel maps 64 KiB around each

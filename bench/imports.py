@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --import: for each size of an imitated managed service, the copy's time and the agent's memory, the lag under pgbench, and the cutover's outage.
 
 The source has the cluster's version and TLS, and shares the machine with the members and the clients.

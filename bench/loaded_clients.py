@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """loaded_clients.py CONNECTIONS BRANCHES ANYWHERE MEMBER...: the clients of peers_loaded.py, until standard input ends. The last ones are DSNs.
 
 Each connection sends an order a second. Reports run on whichever members are standbys, hold up their replay, and are retried. This is a process of

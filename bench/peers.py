@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --peers: what a scrape costs, Mainstay's agent beside Debian's postgres_exporter on the same server, in one run.
 
 One member, an empty database beside one with tables. Both are scraped by turns, at the same pace, over one kept connection, without

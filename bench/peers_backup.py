@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --backup: backups of one PostgreSQL by Mainstay, pgBackRest and barman-cloud, by turns, to the same kind of storage.
 
 bench/backup_server.py says what is in the database, bench/backup_tools.py how each tool is set up. A run of a tool:

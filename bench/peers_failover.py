@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --peers failover: failovers of PostgreSQL under Mainstay beside Patroni, in one run.
 
 Contenders, by turns: Mainstay with its default and its fast profile; the newest Patroni of PyPI, as

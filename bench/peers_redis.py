@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --peers redis: Mainstay beside Sentinel, and its /metrics beside Debian's redis_exporter, in one run.
 
 Contenders: Mainstay with its default and its fast profile; Sentinel as delivered (down-after-milliseconds 30000) and with 1000. Three

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --pool: clients of one cluster in switchovers and failures, by three ways at once.
 
 They connect to the members directly, through `mainstay pool`, and through an unsteered PgBouncer. That one has the same settings but for

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --engine rabbitmq: what Mainstay costs and saves beside RabbitMQ. Six minutes.
 
 Parts (choose with --only, default all):

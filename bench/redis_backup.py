@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --backup --engine redis: what the recorder costs the primary, how long a restore takes, and the agent's memory with the largest value.
 
   throughput  redis-benchmark writes to three members; reloads turn the recorder on and off in alternating rounds

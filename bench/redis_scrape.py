@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a scrape of Redis costs: CPU of the collector and of the server, ours beside Debian's redis_exporter, in turns on one server.
 
 As a program: the collector alone, without an agent. measure_scrapes() (of ./dev bench --peers redis): the agent's own /metrics.

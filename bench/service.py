@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --service: how long clients of the primary's Service wait for a new primary, and how much of that is the Service's part.
 
 The charts with their default versions on the test bed: once as delivered, and once with mainstay.rbac.service=false. The faults and

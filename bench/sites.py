@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --sites: for how long nobody can write while two sites swap by `mainstay demote` and `mainstay promote`.
 
 Each site has three members with the default timings, and the link between them has TLS. Clients write to all six servers.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --transfers: backup, verify and restore on a storage that answers at once, and on one that answers late; beside pgBackRest.
 
 bench/backup_server.py says what is in the database. pgBackRest gets as many processes as there are cores. For each tool and delay:

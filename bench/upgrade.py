@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev bench --upgrade: for how long writes stop in a major upgrade of PostgreSQL, with little data and with much.
 
 Three members with the default timings, and clients that write to all of them. The disk needs room for three times the largest size.

@@ -26,8 +26,23 @@ else()
     -Wno-stringop-overread)
 endif()
 
+# Debian 12's Abseil includes <ciso646>, which newer libstdc++ answers with a #warning, and no system header is exempt from those.
+if(absl_VERSION VERSION_LESS 20230000 AND NOT MAINSTAY_EMBEDDED)
+  add_compile_options(-Wno-cpp)
+endif()
+
 # For everything, third-party bodies included.
 add_compile_options(-fno-omit-frame-pointer -pthread)
+# A libstdc++ that was configured for a glibc before 2.30, as conda-forge's is, times its waits by the wall clock: setting that back would
+# prolong them. The choice is made in its headers, so it can be made again for the glibc that is here.
+include(CheckCXXSymbolExists)
+check_cxx_symbol_exists(pthread_cond_clockwait pthread.h MAINSTAY_HAVE_CLOCKWAIT)
+if(MAINSTAY_HAVE_CLOCKWAIT)
+  add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1 _GLIBCXX_USE_PTHREAD_MUTEX_CLOCKLOCK=1 _GLIBCXX_USE_PTHREAD_RWLOCK_CLOCKLOCK=1)
+endif()
+if(NOT MAINSTAY_EMBEDDED)
+  add_link_options(LINKER:--build-id,--hash-style=gnu)  # Debian's compilers ask for these by themselves, others do not
+endif()
 if(MAINSTAY_SANITIZE)
   foreach(s ${MAINSTAY_SANITIZE})
     add_compile_options(-fsanitize=${s})
@@ -222,17 +237,18 @@ endfunction()
 # Every script test can import the package `harness`, and only that: the programs that it starts inherit PYTHONPATH, and with all of
 # test/integration there, conda would take our conda.py for itself.
 if(MAINSTAY_TESTS)
+  set(MAINSTAY_PYTHON ${PROJECT_SOURCE_DIR}/build/venv/bin/python3 CACHE FILEPATH "The Python of the tests, which `./dev setup` prepares")
   file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/python)
   file(CREATE_LINK ${PROJECT_SOURCE_DIR}/test/integration/harness ${CMAKE_BINARY_DIR}/python/harness SYMBOLIC)
 endif()
 
-# A Python program, by Debian's interpreter, which has apt's modules. Its status 3 is "this machine cannot"; with -v, unittest names the
+# A Python program, by the interpreter that has requirements.txt. Its status 3 is "this machine cannot"; with -v, unittest names the
 # cases that it skips.
 function(mainstay_script_test)
   cmake_parse_arguments(T "" "NAME;TIMEOUT" "COMMAND;LABELS" ${ARGN})
   list(POP_FRONT T_COMMAND script)
   cmake_path(ABSOLUTE_PATH script)
-  add_test(NAME ${T_NAME} COMMAND /usr/bin/python3 ${script} ${T_COMMAND})
+  add_test(NAME ${T_NAME} COMMAND ${MAINSTAY_PYTHON} ${script} ${T_COMMAND})
   set_tests_properties(${T_NAME} PROPERTIES TIMEOUT ${T_TIMEOUT} LABELS "${T_LABELS}" SKIP_RETURN_CODE 3
     ENVIRONMENT "MAINSTAY_BUILD=${CMAKE_BINARY_DIR};MAINSTAY_TEST_LOGS=${CMAKE_BINARY_DIR}/integration-logs;PYTHONDONTWRITEBYTECODE=1")
   set_property(TEST ${T_NAME} APPEND PROPERTY ENVIRONMENT PYTHONPATH=${CMAKE_BINARY_DIR}/python)

@@ -55,7 +55,7 @@ function(mainstay_pch_sum kind headers)
   if(CMAKE_SYSROOT)
     set(sysroot --sysroot=${CMAKE_SYSROOT})
   endif()
-  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${sysroot} -std=c++20 -E -x c++ ${PROJECT_BINARY_DIR}/pch/${kind}.h
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${sysroot} -std=c++${CMAKE_CXX_STANDARD} -E -x c++ ${PROJECT_BINARY_DIR}/pch/${kind}.h
     OUTPUT_VARIABLE read ERROR_VARIABLE ignored)
   string(REPLACE "${PROJECT_BINARY_DIR}" "" read "${read}")
   string(SHA256 sum "${read}")

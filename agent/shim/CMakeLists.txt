@@ -17,5 +17,6 @@ if(NOT MAINSTAY_SANITIZE)
     set_target_properties(mainstay-shim PROPERTIES LINKER_LANGUAGE C)
   endif()
   target_link_options(mainstay-shim PRIVATE -static-pie -Wl,--gc-sections -Wl,-z,relro,-z,now -Wl,-z,noexecstack)
+  set_target_properties(mainstay-shim PROPERTIES SKIP_BUILD_RPATH ON)  # a static program that has one crashes at its start
 endif()
 install(TARGETS mainstay-shim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """How long after its deadline can a fenced PostgreSQL still acknowledge a write?
 
 Usage: fence.py SHIM [--fences N] [--writers N] [--mode namespace|session] [--agent running|stopped] [--starve N] [--json FILE]
@@ -11,7 +11,7 @@ transaction and note CLOCK_BOOTTIME at each acknowledgement, arms a deadline, an
 between. Writers run SCHED_FIFO so that a busy machine does not stamp late.
 
 `deadline -> last acknowledgement` is what a new primary's first write could overlap with; it must stay below `election.fence`.
-Needs root, a user `postgres` and python3-psycopg2. Ends with status 1 when an acknowledgement came after the shim said `fenced`.
+Needs root, a user `postgres` and psycopg2. Ends with status 1 when an acknowledgement came after the shim said `fenced`.
 """
 import argparse
 import json
@@ -82,7 +82,7 @@ def agent_that_stops(s, epoch, lead):
     """A process of its own arms and is stopped by SIGSTOP at once: nobody else acts when the deadline passes."""
     code = ("import sys,os,signal; sys.path.insert(0, sys.argv[1]); from shimlib import *; l=Link(sys.argv[2]);"
             "l.arm(now()+int(sys.argv[3]), int(sys.argv[4])); os.kill(os.getpid(), signal.SIGSTOP)")
-    return subprocess.Popen(["/usr/bin/python3", "-c", code, sys.path[0], s.socket, str(lead), str(epoch)])
+    return subprocess.Popen([sys.executable, "-c", code, sys.path[0], s.socket, str(lead), str(epoch)])
 
 
 class Renewal(threading.Thread):
@@ -147,8 +147,8 @@ def main():
     s, l = set_up(args)
     l.subscribe()
     shared = mmap.mmap(-1, 16 * args.writers)
-    processes = [multiprocessing.Process(target=writer, args=(i, shared, s.volume), daemon=True) for i in range(args.writers)]
-    burners = [subprocess.Popen(["nice", "-n", "20", "/usr/bin/python3", "-c", "while True: pass"]) for _ in range(args.starve)]
+    processes = [multiprocessing.get_context("fork").Process(target=writer, args=(i, shared, s.volume), daemon=True) for i in range(args.writers)]
+    burners = [subprocess.Popen(["nice", "-n", "20", sys.executable, "-c", "while True: pass"]) for _ in range(args.starve)]
     rows = []
     try:
         for p in processes:

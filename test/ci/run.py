@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev test: what its command line chooses. runner.py runs that."""
 import argparse
 import dataclasses

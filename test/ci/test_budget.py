@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """fixed.txt leaves out no test that is not a long suite, and stays within its budgets."""
 import unittest
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What ./dev does before any suite runs: its builds, its downloads and its linters."""
 import contextlib
 import io
@@ -79,8 +79,9 @@ class Script(Scratch):
 
     def setUp(self):
         super().setUp()
-        for name in ("dev", "setup.cfg"):
-            shutil.copy(parts.ROOT / name, self.folder)
+        for name in ("dev", "setup.cfg", ".python-version", "requirements.txt", "cmake/deps/toolchain.sh"):
+            (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(parts.ROOT / name, self.folder / name)
         (self.folder / "build" / "deps" / "prometheus-cpp").mkdir(parents=True)
 
     def write(self, name, text):
@@ -88,7 +89,8 @@ class Script(Scratch):
         (self.folder / name).write_text(text)
 
     def call(self, *command, **environment):
-        done = subprocess.run(command, env={"PATH": os.environ["PATH"], **environment}, capture_output=True, text=True, timeout=120, check=False)
+        kept = {name: os.environ[name] for name in ("PATH", "HOME", "MAINSTAY_CACHE") if name in os.environ}
+        done = subprocess.run(command, env={**kept, **environment}, capture_output=True, text=True, timeout=120, check=False)
         return done.returncode, done.stdout + done.stderr
 
     def test_the_demo_is_not_led_astray_by_a_link_a_proxy_or_another_database(self):
@@ -163,10 +165,10 @@ class BuildFolder(Scratch):
         super().setUp()
         self.checkout = self.folder / "first"
         (self.checkout / "build" / "deps" / "prometheus-cpp").mkdir(parents=True)
-        for name in ("dev", "CMakePresets.json"):
+        for name in ("dev", "CMakePresets.json", ".python-version", "requirements.txt"):
             shutil.copy(parts.ROOT / name, self.checkout)
         shutil.copytree(parts.ROOT / "cmake", self.checkout / "cmake")
-        (self.checkout / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 3.25)\nproject(one CXX)\nadd_library(one one.cc)\n")
+        (self.checkout / "CMakeLists.txt").write_text("cmake_minimum_required(VERSION 4.4)\nproject(one CXX)\nadd_library(one one.cc)\n")
         (self.checkout / "one.cc").write_text("#ifdef NEW_FLAG\n#error the new flag\n#endif\n")
         status, out = self.build(self.checkout)
         self.assertEqual(status, 0, out)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The table of long suites leaves nothing out, and a change gets its own suites."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Green is true: what hangs fails, and what is skipped is named, also when suites run side by side."""
 import contextlib
 import io

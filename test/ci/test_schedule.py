@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Suites fill the cores, shards divide them, and a resumed run repeats what has not passed with today's files."""
 import pathlib
 import subprocess

@@ -41,7 +41,7 @@ bool ApiServer::Start(std::string* why) {
   if (pid_ == 0) {
     dup2(in[0], 0);
     dup2(out[1], 1);
-    execl("/usr/bin/python3", "/usr/bin/python3", "test/kube/apiserver.py", "run", nullptr);
+    execlp("env", "env", "python3", "test/kube/apiserver.py", "run", nullptr);
     _exit(127);
   }
   close(in[0]);

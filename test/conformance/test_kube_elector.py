@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Our Elector and client-go's take part in one election on a real API server, in both kinds of lock, and respect each other.
 
 Never two at the same time; each takes over after the other's release and after the other's death (kill -9). Ours runs with exactly

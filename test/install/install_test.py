@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The library as a stranger meets it: installed into an empty prefix, found by find_package, used by a program of at most 40 lines.
 
 Three such processes share a directory. Exactly one works; killed with SIGKILL it is replaced, by a higher epoch and not before its

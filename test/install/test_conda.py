@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The agent, built in build/conda with conda-forge's gRPC, Protobuf and Abseil, as docs/RELEASING.md says.
 
 The libraries are the newest of the first run on this machine. To get newer ones, remove their folder from the cache (versions.py).

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The three ways into a stranger's project (parent/): find_package, FetchContent from a git URL, and add_subdirectory.
 
 Each is compared with the same project without Mainstay. `Package` and `Configured` take seconds; `Compiled` compiles the library twice.
@@ -13,6 +13,7 @@ import subprocess
 import tempfile
 import time
 import unittest
+import unittest.mock
 
 import stranger
 from stranger import run
@@ -166,7 +167,12 @@ class Compiled(Way):
         self.assert_programs_run(build)
         self.assertLessEqual(took, 60)
 
-    def test_add_subdirectory_with_former_options(self):
+    def use_debians_tools(self):
+        """The released versions asked for no newer compiler and CMake than these."""
+        self.enterContext(unittest.mock.patch.dict(stranger.ENVIRONMENT, PATH="/usr/bin"))
+
+    def test_add_subdirectory_with_former_options_and_tools(self):
+        self.use_debians_tools()
         off = [f"-DMAINSTAY_{name}=OFF" for name in ("TESTS", "AGENT", "RPC", "WERROR")]
         build = self.configure("subdirectory", f"-DFROM={self.sources()}", self.five, *off, "-DMAINSTAY_STATIC=ON", "-DMAINSTAY_INSTALL=ON")
         self.assert_programs_run(build)
@@ -175,8 +181,10 @@ class Compiled(Way):
         self.assertEqual({p.name for p in (self.base / "installed").rglob("*.a")}, LIBRARIES)
         run("cmake", "--build", build, "--target", "mainstay-shim", "mainstay_shim")
 
-    def test_former_programs_with_the_package(self):
-        self.assert_programs_run(self.configure("package", f"-DCMAKE_PREFIX_PATH={stranger.install(self.base)}", self.five))
+    def test_former_programs_and_tools_with_the_package(self):
+        prefix = stranger.install(self.base)
+        self.use_debians_tools()
+        self.assert_programs_run(self.configure("package", f"-DCMAKE_PREFIX_PATH={prefix}", self.five))
 
     def test_a_parent_can_still_ask_for_the_agent(self):
         build = self.configure("subdirectory", f"-DFROM={stranger.ROOT}", "-DMAINSTAY_REQUIRE_AGENT=ON")

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """examples/worker, built from the installed package, on a real API server with its own manifests and exactly its Role.
 
 All workers of a case append to one file, so its lines are in the order of their acts. Status 3: this machine has no API server.

@@ -52,8 +52,7 @@ class StorageProcess {
     if (pid_ == 0) {
       dup2(in[0], 0);
       dup2(out[1], 1);
-      // Python finds its library by argv[0]: a bare name would lead it to pyenv's or a venv's.
-      execl("/usr/bin/python3", "/usr/bin/python3", path.c_str(), nullptr);
+      execlp("env", "env", "python3", path.c_str(), nullptr);
       _exit(127);
     }
     close(in[0]);

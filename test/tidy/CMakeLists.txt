@@ -26,8 +26,7 @@ set(links "")
 mainstay_list_links(links ${PROJECT_SOURCE_DIR})
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/links.txt CONTENT "${links}" @ONLY)
 
-# Debian's interpreter by its path: another python3 may come first in PATH.
-set(python /usr/bin/python3)
+set(python ${MAINSTAY_PYTHON})
 add_test(NAME tidy_selftest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/selftest.py --compiler ${CMAKE_CXX_COMPILER})
 set_tests_properties(tidy_selftest PROPERTIES LABELS tidy TIMEOUT 120)
 if(NOT MAINSTAY_AGENT OR NOT MAINSTAY_RPC OR MAINSTAY_SANITIZE)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """clang-tidy over the lines that changed since a commit, or over all files of a build; in parallel, remembering what was clean.
 
 A moved file has not changed, nor has one in which only #include lines did; one that has lost an #include must still compile alone.
@@ -22,7 +22,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path.append(os.path.join(ROOT, "test", "ci"))
 import changes
 
-TOOL = "/usr/bin/clang-tidy"
+TOOL = "/usr/bin/clang-tidy-22"
 INCLUDE = re.compile(rb'^\s*#\s*include\s*"([^"]+)"', re.M)
 PER_FILE = 300  # seconds
 EARLIER = 300  # seconds for what only the commits before the last changed: four hours can hold more files than CI has time for

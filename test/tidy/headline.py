@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The README's figures are those that the benchmarks recorded in docs/*.json and docs/BENCHMARKS.md. `--write` copies them there.
 No page sets a figure beside a goal: goals are in bench/budgets.json and in what the benchmarks print."""
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every link of the pages leads to a file and a heading that exist, and so does every mention of a page in code, charts and tools.
 The functions that docs/ARCHITECTURE.md names for each behaviour are in the files that it names."""
 import functools

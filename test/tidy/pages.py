@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The pages that the program writes are what it writes now. `--write` writes them: docs/COMMANDS.md, docs/CONFIGURATION.md,
 docs/PROBLEMS.md, and of docs/METRICS.md what follows the mark. Their tables are regrouped so that heads and cells do not repeat."""
 import itertools

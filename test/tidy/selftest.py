@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The test of the test: a small clean tree passes tidy.py, and each way to break a rule is caught by that rule, at that file.
 
 usage: selftest.py [--compiler g++]
@@ -96,7 +96,7 @@ def write(root, files):
 def archive(root, compiler, source):
     directory = os.path.join(root, "lib/election")
     write(directory, {"probe.in": source})
-    subprocess.run([compiler, "-x", "c++", "-std=c++20", "-O1", "-c", "probe.in", "-o", "probe.o"], cwd=directory, check=True, timeout=60)
+    subprocess.run([compiler, "-x", "c++", "-std=c++23", "-O1", "-c", "probe.in", "-o", "probe.o"], cwd=directory, check=True, timeout=60)
     target = os.path.join(directory, "libmainstay_election.a")
     if os.path.exists(target):
         os.unlink(target)

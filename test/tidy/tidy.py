@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The house rules as a test. Exit status 1 and one line per finding when a rule is broken.
 
   arrow     a link or an #include that test/tidy/arrows.txt does not allow (and libraries it does not know)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The package test/integration/harness: its `wait`, on a clock of the test's own, and what importing it takes."""
 import importlib.util
 import subprocess
@@ -80,7 +80,7 @@ class Imports(unittest.TestCase):
         for module in ("harness", "harness.rabbitmq"):
             self.check(f"import sys; sys.modules.update(psycopg2=None, pika=None, redis=None); from {module} import Failure, main, wait")
 
-    @unittest.skipUnless(importlib.util.find_spec("psycopg2"), "no python3-psycopg2 here")
+    @unittest.skipUnless(importlib.util.find_spec("psycopg2"), "no psycopg2 here")
     def test_all_names_are_there(self):
         self.check("import harness; [getattr(harness, name) for name in harness._WITH_PSYCOPG2]; assert not hasattr(harness, 'other')")
         self.check("from harness.redis import *")
