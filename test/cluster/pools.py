@@ -7,6 +7,7 @@ import functools
 import os
 import shutil
 import subprocess
+import sys
 import threading
 
 import layout
@@ -15,9 +16,9 @@ from workload import Ack
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # Kept to these versions: what is tested is the cluster.
-PACKAGES = ("redis==5.2.1", "sqlalchemy==2.0.36", "psycopg[binary]==3.2.3", "psycopg-pool==3.2.4")
+PACKAGES = ("redis==8.2.1", "sqlalchemy==2.1.11", "psycopg[binary]==3.3.11", "psycopg-pool==3.3.4")
 RANGE = 10 ** 12  # of ids, for each pool
-JARS = {"com.zaxxer:HikariCP": "5.1.0", "org.postgresql:postgresql": "42.7.4", "org.slf4j:slf4j-nop": "1.7.36"}
+JARS = {"com.zaxxer:HikariCP": "7.1.0", "org.postgresql:postgresql": "42.7.15", "org.slf4j:slf4j-nop": "2.0.20"}
 POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>mainstay</groupId><artifactId>pools</artifactId><version>1</version><dependencies>{}</dependencies></project>
 """
@@ -55,7 +56,7 @@ def class_path():
         with open(os.path.join(home, "complete"), "w", encoding="utf-8"):
             pass
     path = os.path.join(home, "jars", "*")
-    shell.run(["javac", "-cp", path, "-d", home, os.path.join(HERE, "HikariClient.java")], timeout=120)
+    shell.run(["javac", "--release", "25", "-cp", path, "-d", home, os.path.join(HERE, "HikariClient.java")], timeout=120)
     return f"{home}:{path}"
 
 
@@ -71,7 +72,7 @@ def python():
     program = os.path.join(home, "bin", "python")
     if not os.path.exists(os.path.join(home, "complete")):
         shutil.rmtree(home, ignore_errors=True)
-        shell.run(["/usr/bin/python3", "-m", "venv", home], timeout=120)
+        shell.run([sys.executable, "-m", "venv", home], timeout=120)
         shell.run([program, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *PACKAGES], timeout=300)
         with open(os.path.join(home, "complete"), "w", encoding="utf-8"):
             pass

@@ -23,7 +23,7 @@ def with_npm():
     """An environment that has it."""
     folder = os.path.join(versions.CACHE, "nodejs")
     if not shutil.which("npm") and not os.path.isdir(folder):
-        problem = conda.install(folder, "nodejs=22") if conda.tool() else "install npm, or micromamba to have it fetched"
+        problem = conda.install(folder, "nodejs=26") if conda.tool() else "install npm, or micromamba to have it fetched"
         if problem:
             shutil.rmtree(folder, ignore_errors=True)
             raise unittest.SkipTest(problem)

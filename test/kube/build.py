@@ -14,7 +14,7 @@ import conda
 import layout
 import procs
 
-GO = (1, 25)  # CoreDNS and Helm ask for it; Kubernetes itself for 1.24
+GO = (1, 27)  # as the go.mod files have it
 WHERE_GO = ("/usr/local/go/bin", "/usr/lib/go/bin")
 VERSION = "k8s.io/component-base/version"
 # Without gitVersion the server calls itself v0.0.0-master, and clients that compare versions refuse it.

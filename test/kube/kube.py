@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A real Kubernetes of one to nine nodes on this machine, in network namespaces. `./dev kube` calls this.
 
   up [--nodes N] [--image FILE]...   make it; ready when this returns. Images of build/images go into every node
@@ -12,7 +12,7 @@
 
 --prefix P (or $MAINSTAY_BED) before the verb names another bed beside the first. First steps and limits: docs/TESTBED.md.
 
-Needs root, network namespaces with veth, bridge and iptables, writable cgroups, overlayfs, 2 GB of memory and Go 1.25. `build` is
+Needs root, network namespaces with veth, bridge and iptables, writable cgroups, overlayfs, 2 GB of memory and Go 1.27. `build` is
 fast with micromamba, mamba or conda; `up` takes 10 s on 2 cores. After `up --keep` the logs are in /var/tmp/mainstay-bed-ms/logs.
 
 Each node has 4 volumes of 40 Gi, and one more is ReadWriteMany for all (class `local`). Those of the class `expanding` are made on demand.

@@ -159,7 +159,7 @@ class Garage(Storage):
 class Azurite(Storage):
     """Microsoft's emulator of Azure's storage services."""
     program = "azurite-blob"
-    package = "azurite@3.35.0"  # 3.37 wants Node.js 22
+    package = "azurite@3.38.0"
     account = "account"
 
     @classmethod

@@ -1,5 +1,5 @@
 module judge
 
-go 1.21
+go 1.27
 
 require github.com/grafana/grafana-foundation-sdk/go v0.0.22

@@ -2,7 +2,7 @@
 import { ThemeProvider, CssBaseline } from '@mui/material';
 import { ChartsProvider, SnackbarProvider, generateChartsTheme, getTheme } from '@perses-dev/components';
 import { ViewDashboard } from '@perses-dev/dashboards';
-import { PluginRegistry, ValidationProvider, dynamicImportPluginLoader } from '@perses-dev/plugin-system';
+import { PluginRegistry, ValidationProvider, dynamicImportPluginLoader, getPluginModuleCompoundKey } from '@perses-dev/plugin-system';
 import * as sources from '@perses-dev/datasource-variable-plugin';
 import * as prometheus from '@perses-dev/prometheus-plugin';
 import * as stat from '@perses-dev/stat-chart-plugin';
@@ -14,8 +14,12 @@ import { BrowserRouter } from 'react-router-dom';
 import { QueryParamProvider } from 'use-query-params';
 import { ReactRouter6Adapter } from 'use-query-params/adapters/react-router-6';
 
-const loader = dynamicImportPluginLoader(
-  [sources, prometheus, stat, table, graph].map((module) => ({ resource: module.getPluginModule(), importPlugin: async () => module })));
+// A package exports each plugin by its name, but the registry looks it up by kind, name and version.
+const loader = dynamicImportPluginLoader([sources, prometheus, stat, table, graph].map((module) => {
+  const resource = module.getPluginModule();
+  const plugins = resource.spec.plugins.map(({ kind, spec: { name } }) => [getPluginModuleCompoundKey({ ...resource.metadata, kind, name }), module[name]]);
+  return { resource, importPlugin: async () => Object.fromEntries(plugins) };
+}));
 const theme = getTheme('light');
 const load = async (name) => (await fetch(name)).json();
 

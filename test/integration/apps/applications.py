@@ -67,7 +67,7 @@ def roles(command, *names, more=()):
 
 
 def django():
-    return roles(client_libraries.python(PROGRAMS / "django_site.py", "django==5.2.20", "gunicorn==27.0.1", "psycopg[binary]==3.3.11"), "migrate", "serve")
+    return roles(client_libraries.python(PROGRAMS / "django_site.py", "django==6.1.4", "gunicorn==27.0.1", "psycopg[binary]==3.3.11"), "migrate", "serve")
 
 
 def ruby(program):
@@ -85,18 +85,18 @@ def pgx(work):
 
 
 def java(program, *packages):
-    return client_libraries.java(PROGRAMS / program, *packages, "org.slf4j:slf4j-simple:2.0.17", beside=[PROGRAMS / "Http.java"])
+    return client_libraries.java(PROGRAMS / program, *packages, "org.slf4j:slf4j-simple:2.0.20", beside=[PROGRAMS / "Http.java"])
 
 
 def hibernate():
     return roles(java("HibernateService.java", "org.hibernate.orm:hibernate-core:7.4.18.Final", "org.hibernate.orm:hibernate-hikaricp:7.4.18.Final",
-                      "org.flywaydb:flyway-database-postgresql:11.14.1", "org.postgresql:postgresql:42.7.15"), "migrate", "serve")
+                      "org.flywaydb:flyway-database-postgresql:13.15.0", "org.postgresql:postgresql:42.7.15"), "migrate", "serve")
 
 
 def prisma():
     home = client_libraries.made([[*client_libraries.NPM_INSTALL, "prisma@7.10.1", "@prisma/client@7.10.1", "@prisma/adapter-pg@7.10.1"],
                                   ["env", "CHECKPOINT_DISABLE=1", "PRISMA_SCHEMA_ENGINE_BINARY=/bin/true", "node_modules/.bin/prisma", "generate"]],
-                                 [("package.json", "{}"), ("schema.prisma", (PROGRAMS / "schema.prisma").read_text())])
+                                 [client_libraries.PACKAGE_JSON, ("schema.prisma", (PROGRAMS / "schema.prisma").read_text())])
     return roles(["env", f"NODE_PATH={home}/node_modules", "node", str(PROGRAMS / "services.js"), "prisma"], "migrate", "serve")
 
 
@@ -113,11 +113,11 @@ def sidekiq():
 
 
 def node_service(kind, *names):
-    return lambda: roles([*client_libraries.node(PROGRAMS / "services.js", "bullmq@6.9.0", "ioredis@6.2.0", "redis@6.4.0"), kind], *names)
+    return lambda: roles([*client_libraries.node(PROGRAMS / "services.js", "bullmq@6.9.14", "ioredis@6.2.0", "redis@6.4.0"), kind], *names)
 
 
 def java_redis(driver):
-    return lambda: {"serve": [*java("RedisService.java", "redis.clients:jedis:6.2.0", "org.redisson:redisson:3.52.0"), driver]}
+    return lambda: {"serve": [*java("RedisService.java", "redis.clients:jedis:8.0.2", "org.redisson:redisson:4.9.0"), driver]}
 
 
 def amqp_java():

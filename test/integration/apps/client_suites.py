@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What passes of a driver's own tests on a plain server passes on Mainstay too, with the same permissions (docs/APPLICATIONS.md)."""
 import contextlib
 import json
@@ -52,10 +52,10 @@ def go_tests(module, version, packages, *flags):
 
 def redis_py_tests():
     pip = ["bin/python", "-m", "pip", "--quiet", "--disable-pip-version-check"]
-    home = client_libraries.made([["/usr/bin/python3", "-m", "venv", "."], [*pip, "download", "--no-deps", "--no-binary=redis", "redis==8.2.1"],
+    home = client_libraries.made([[sys.executable, "-m", "venv", "."], [*pip, "download", "--no-deps", "--no-binary=redis", "redis==8.2.1"],
                                   ["tar", "-xf", "redis-8.2.1.tar.gz", "--strip-components=1"],
-                                  [*pip, "install", "pytest==8.4.2", "pytest-asyncio==1.2.0", "pytest-timeout==2.4.0", "redis-entraid==1.2.2", "pybreaker==1.4.1",
-                                   "xxhash==3.6.0", "coverage==7.11.0"]])
+                                  [*pip, "install", "pytest==9.2.0", "pytest-asyncio==1.5.0", "pytest-timeout==2.4.0", "redis-entraid==1.2.2", "pybreaker==1.4.1",
+                                   "xxhash==4.1.0", "coverage==7.19.0"]])
 
     def run(url, report):
         done = subprocess.run([home / "bin/python", "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "-m", "not redismod and not onlycluster and not replica",

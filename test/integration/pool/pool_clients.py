@@ -23,10 +23,10 @@ def command(name):
         # A thread for each client: pgbench blocks while it prepares or connects, and would keep its own transactions from ending.
         return [os.path.join(PG_BIN, "pgbench"), "-n", "-c", "2", "-j", "2", "-R", "40", "-T", "3600", "-D", "n=0", "-f", "-", *PGBENCH[name]]
     if name == "node":
-        return [*client_libraries.node(HERE / "writer.js", "pg@8.13.1"), name]
+        return [*client_libraries.node(HERE / "writer.js", "pg@8.23.1"), name]
     if name == "hikaricp":
-        return [*client_libraries.java(HERE / "Writer.java", "com.zaxxer:HikariCP:5.1.0", "org.postgresql:postgresql:42.7.4", "org.slf4j:slf4j-nop:1.7.36"), name]
-    return [*client_libraries.python(HERE / "writer.py", "psycopg[binary]==3.2.3", "asyncpg==0.30.0"), name]
+        return [*client_libraries.java(HERE / "Writer.java", "com.zaxxer:HikariCP:7.1.0", "org.postgresql:postgresql:42.7.15", "org.slf4j:slf4j-nop:2.0.20"), name]
+    return [*client_libraries.python(HERE / "writer.py", "psycopg[binary]==3.3.11", "asyncpg==0.32.0"), name]
 
 
 class Driver:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What applications do to a pool besides their statements: migrations and bulk loads (docs/POOL.md)."""
 import contextlib
 import pathlib
@@ -20,7 +20,7 @@ READER = pathlib.Path(__file__).with_name("reader.py")
 
 class Migration(PoolCase):
     def start_reader(self, driver, pool, columns):
-        argv = [*client_libraries.python(READER, "psycopg[binary]==3.2.3", "asyncpg==0.30.0"), driver, pool.url(), str(columns)]
+        argv = [*client_libraries.python(READER, "psycopg[binary]==3.3.11", "asyncpg==0.32.0"), driver, pool.url(), str(columns)]
         process = self.enterContext(subprocess.Popen(argv, stdout=subprocess.PIPE, text=True))
         self.addCleanup(process.kill)
         self.assertEqual(process.stdout.readline(), f"{columns - 1}\n")

@@ -17,7 +17,7 @@ RESET = "error io.lettuce.core.RedisException: java.net.SocketException: Connect
 def programs():
     return {"redis-py": client_libraries.python(HERE / "counter.py", "redis==8.2.1"),
             "ioredis": client_libraries.node(HERE / "counter.js", "ioredis@6.2.0"),
-            "Lettuce": client_libraries.java(HERE / "Counter.java", "io.lettuce:lettuce-core:7.2.0.RELEASE"),
+            "Lettuce": client_libraries.java(HERE / "Counter.java", "io.lettuce:lettuce-core:7.9.0.RELEASE"),
             "go-redis": client_libraries.go(HERE / "counter.go", "github.com/redis/go-redis/v9@v9.24.1")}
 
 

@@ -13,17 +13,17 @@ public class RedisService {
     String key = System.getenv("NAME"), user = url.getUserInfo().split(":")[0], password = url.getUserInfo().split(":")[1];
     List<String> sentinels = Arrays.stream(System.getenv("SENTINELS").split(",")).filter(s -> !s.isEmpty()).toList();
     if (args[0].equals("jedis")) {
-      UnifiedJedis jedis = sentinels.isEmpty() ? new JedisPooled(url)
-          : new JedisSentineled(url.getHost(), DefaultJedisClientConfig.builder().user(user).password(password).build(),
-              sentinels.stream().map(HostAndPort::from).collect(Collectors.toSet()), DefaultJedisClientConfig.builder().build());
+      UnifiedJedis jedis = sentinels.isEmpty() ? RedisClient.create(url)
+          : RedisSentinelClient.builder().masterName(url.getHost()).sentinels(sentinels.stream().map(HostAndPort::from).collect(Collectors.toSet()))
+              .clientConfig(DefaultJedisClientConfig.builder().user(user).password(password).build()).build();
       Http.serve(token -> jedis.rpush(key, token));
       return;
     }
-    Config config = new Config();
+    Config config = new Config().setUsername(user).setPassword(password);
     if (sentinels.isEmpty()) {
-      config.useSingleServer().setAddress("redis://" + url.getHost() + ":" + url.getPort()).setUsername(user).setPassword(password);
+      config.useSingleServer().setAddress("redis://" + url.getHost() + ":" + url.getPort());
     } else {
-      config.useSentinelServers().setMasterName(url.getHost()).setUsername(user).setPassword(password)
+      config.useSentinelServers().setMasterName(url.getHost())
           .addSentinelAddress(sentinels.stream().map(s -> "redis://" + s).toArray(String[]::new));
     }
     Http.serve(Redisson.create(config).getList(key, StringCodec.INSTANCE)::add);

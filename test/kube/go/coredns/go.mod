@@ -1,6 +1,9 @@
 module mainstay.test/coredns
 
-go 1.25.0
+go 1.27
+
+// The runtime behaves as in the release of Go that this CoreDNS asks for.
+godebug default=go1.25
 
 require github.com/coredns/coredns v1.14.6
 

@@ -1,6 +1,9 @@
 module mainstay.test/elector
 
-go 1.24.0
+go 1.27
+
+// The runtime behaves as in the release of Go that this client-go asks for.
+godebug default=go1.24
 
 require (
 	golang.org/x/sys v0.31.0

@@ -1,6 +1,9 @@
 module mainstay.test/helm
 
-go 1.25.0
+go 1.27
+
+// The runtime behaves as in the release of Go that this Helm asks for.
+godebug default=go1.25
 
 require helm.sh/helm/v4 v4.1.3
 

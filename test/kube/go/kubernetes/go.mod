@@ -1,6 +1,9 @@
 module mainstay.test/kubernetes
 
-go 1.24.0
+go 1.27
+
+// The runtime behaves as in the release of Go that this Kubernetes asks for.
+godebug default=go1.24
 
 require (
 	github.com/blang/semver/v4 v4.0.0 // indirect
