@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Image archives without a registry, a builder or a container engine: docker archive and OCI layout. `./dev image` calls this.
 
   agent         mainstay/agent:dev: agent, shim, what they need of glibc, CA bundle (image/agent/files.txt is the whole list)

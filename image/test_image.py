@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The agent's image: its files are image/agent/files.txt, the same input makes the same bytes, the Containerfile says the same."""
 import hashlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Packages the Helm charts into build/charts/: postgresql, redis and rabbitmq, each with the library chart in it, coordinator, and the library
 chart mainstay. The same sources give the same bytes. These charts name no image; those that `./dev release` pushes do."""
 import argparse

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds the manual as a site in build/manual, with Material for MkDocs. Open its index.html: it needs no server and no network.
 
 The first run installs the generator from PyPI into ~/.cache/mainstay (or below $MAINSTAY_CACHE), as docs/site/requirements.txt pins it.
@@ -42,7 +42,7 @@ def generator() -> Path:
     def install() -> None:
         print(f"    installing MkDocs into {venv}", file=sys.stderr, flush=True)
         if error := run(sys.executable, "-m", "venv", venv):
-            raise RuntimeError(f"no virtual environment in {venv}; it needs the package python3-venv:\n{error}")
+            raise RuntimeError(f"no virtual environment in {venv}:\n{error}")
         if error := run(venv / "bin/python", "-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--only-binary=:all:", "--requirement", pins):
             if "(from versions: none)" in error:
                 raise standin.CannotHere("the manual's generator comes from PyPI, which pip does not reach. Name a mirror in $PIP_INDEX_URL, "

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Publishes what `./dev package` made: REGISTRY/agent:VERSION with its SBOMs, and the charts REGISTRY/postgresql, /redis, /rabbitmq, /coordinator
 and /mainstay, which name that image by its digest. With --key it signs them all, and calls no service but the registry for that.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The charts' values.schema.json say what the folder `schemas` beside this program says. Prints each difference; `--write` writes the files instead.
 
 A chart's file there has `title`, and may have `extends` (files whose `values` and `types` it adds to, key by key), `types` (named ones), `bitnamiKeys`

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes the dashboards of panels.py for Grafana and for Perses.
 
 They go into the library chart. Every engine's chart has that, and Helm keeps no file of a dependency in a release's Secret."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A short life of real applications on each chart, through its Services (docs/APPLICATIONS.md). Status 3: this machine cannot run the bed, or the images are missing."""
 import base64
 import os

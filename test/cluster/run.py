@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A real cluster of pods is broken in every way that people and machines have: helm install on the test bed, then case after case while
 clients write; after each all acknowledged writes are compared with every member.
 

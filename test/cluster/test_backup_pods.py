@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Each chart gets its data back from a second storage of another kind after the first storage is lost: docs/BACKUP_STORAGE.md with the charts' values.
 On PostgreSQL they are those of an application of `./dev test apps`, also from a long-term backup. Status 3: this machine cannot run the bed, or the images are missing."""
 import contextlib

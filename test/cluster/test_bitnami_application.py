@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An application of `./dev test apps` works on while its database goes from the stand-in of Bitnami's chart to three members. docs/APPLICATIONS.md says what it may see."""
 import functools
 import itertools

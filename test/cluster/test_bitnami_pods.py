@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An application's chart replaces the stand-in of Bitnami's chart by Mainstay's, on real pods: with the values of `mainstay convert`, by `helm upgrade` and
 as Argo CD does it, back again, and on to three members. Status 3: this machine cannot run the bed, or the images are missing (./dev image).
 """

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """As test_bitnami_pods.py, for RabbitMQ: one broker (Broker), and three (Brokers)."""
 import base64
 import contextlib

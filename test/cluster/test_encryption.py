@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """TLS in real pods, with the charts' default values and versions. Status 3: this machine cannot run the bed, or the images are missing.
 
 With MAINSTAY_RELEASED_COMMIT, the upgrade begins on the charts and programs of that release, which is built once; otherwise with tls.enabled=false."""

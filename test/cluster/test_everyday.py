@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Everyday changes in real pods, with NetworkPolicies enforced: users come and go without a restart, streams replicate, a release whose volumes were
 deleted is installed again, and another namespace connects with a copy of a Secret. Status 3: this machine cannot run the bed, or the images are missing."""
 import base64

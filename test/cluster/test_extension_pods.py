@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """pgvector and PostGIS from images without any program, in real pods (docs/EXTENSIONS.md). Copied, mounted, and for Bitnami's release.
 Status 3: this machine cannot run the bed, or the images are missing."""
 import json

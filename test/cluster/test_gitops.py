@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Job of the Secrets on real pods, under the Pod Security Standard `restricted`: installed by Helm, by `helm template | kubectl apply`, and
 over a release whose Secrets Helm generated. $MAINSTAY_EARLIER_CHARTS names a folder with charts of an earlier version to begin that with, and
 $MAINSTAY_EARLIER_TAG their agent's image in the nodes. Status 3: this machine cannot run the bed, or the images are missing (./dev image).

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What judges the cases judges: an outage, a loss, a stranger and two primaries are found. No bed, no database."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """docs/PLATFORM.md and docs/NETWORK.md in pods: all charts on one node, PostgreSQL from an image that is not upstream's. Every connection that a pod opens
 meanwhile is recorded, and must be one that the charts' NetworkPolicies allow in a namespace that denies by default."""
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The connection pool in pods, under strict NetworkPolicies, with drivers that end at their first error (docs/POOL_SETUP.md).
 Status 3: this machine cannot run the bed, or the images are missing (./dev image).
 """

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Redis' drivers see no error through the Service (docs/REDIS_CLIENTS.md). Status 3: this machine cannot run the bed, or the images are missing."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Two releases in two namespaces follow each other and swap by the lines of docs/SECOND_SITE.md and docs/REDIS_MOVING.md,
 while a client writes to both of their Services.
 Status 3: this machine cannot run the bed, or the images are missing (./dev image).

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The check after a sync on real pods (docs/GITOPS.md), with the permissions of a namespace's admin, under `restricted` and enforced NetworkPolicies.
 Status 3: this machine cannot run the bed, or the images are missing (./dev image)."""
 import json

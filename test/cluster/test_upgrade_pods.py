@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """PostgreSQL 15 becomes 18 in pods, by the lines of docs/MAJOR_UPGRADE.md, while clients count their writes.
 Status 3: this machine cannot run the bed, or the images are missing (./dev image).
 """

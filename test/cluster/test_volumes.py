@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Volumes of real pods fill up and grow, on the test bed's class `expanding`: docs/VOLUMES.md. Status 3: this machine cannot."""
 import contextlib
 import os

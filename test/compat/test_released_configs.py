@@ -1,7 +1,7 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Today's agent takes the configurations of the last release, and means the same by them: a new image meets the former ConfigMap, a new package the former file.
 
-released_configs.yaml has them. After a release, with Helm: /usr/bin/python3 test/compat/test_released_configs.py --write TAG
+released_configs.yaml has them. After a release, with Helm: build/venv/bin/python3 test/compat/test_released_configs.py --write TAG
 """
 import os
 import pathlib

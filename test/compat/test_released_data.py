@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Today's programs open what a released version wrote: a member's data and state, the lock, and the backup archive.
 
 released_data.tar.xz has a stopped cluster of one member on PostgreSQL 15, written by the programs of 09a8e5b7. Its archive begins in the
@@ -6,7 +6,7 @@ clear and goes on encrypted on a later timeline; each half has a base backup, WA
 
 If this test fails, mend the programs, not the file. To write it again, with the build directory of the released version:
 
-    /usr/bin/python3 test/compat/test_released_data.py --write BUILD
+    build/venv/bin/python3 test/compat/test_released_data.py --write BUILD
 """
 import contextlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The values with which a chart takes over a release of Bitnami's. test/helm/test_bitnami.py installs them."""
 import unittest
 

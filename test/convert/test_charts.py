@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What `mainstay convert` writes passes the charts' schemas, a real API server and the agent's own check.
 
 MAINSTAY_MANIFESTS=FOLDER installs the YAML files of that folder instead of the samples."""

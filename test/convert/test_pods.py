@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Converted manifests start on the test bed as they are, and a logical backup is made.
 
 usage: test_pods.py [FILE...]    other manifests than its own; the nodes get all images of build/images then

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The report names every field and no password; files are taken as people keep them; bad ones get an error."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The converted cluster admits nobody whom the old one kept out, and encrypts what that one did."""
 import unittest
 

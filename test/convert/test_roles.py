@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What `mainstay convert` writes is installed, and the old applications log in with each of their roles.
 
 They know only what the operator or the former chart gave them, so no name of a Secret, a key or a Service comes from the converted values.

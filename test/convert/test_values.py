@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What each source becomes: its fields, and what it leaves to its own defaults."""
 import unittest
 import unittest.mock

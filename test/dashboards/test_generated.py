@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The generated dashboards, without a server."""
 import unittest
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Grafana's own schemas judge its dashboards, as generated and as a chart renders them. Grafana itself does not run here."""
 import json
 import pathlib

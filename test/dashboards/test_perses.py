@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """All dashboards in Perses' view in a real browser, beside a live cluster of each engine and after a failover of two of them.
 
 MAINSTAY_PICTURES=DIR keeps what was seen; docs/images/dashboard.png is its postgresql.png."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """PostgreSQL's dashboard and the fleet's, answered by a real Prometheus: through a first backup, a pause, a failover and the end of all scrapes."""
 import asking
 import clusters

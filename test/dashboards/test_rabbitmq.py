@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """RabbitMQ's dashboard and the fleet's, answered by a real Prometheus beside one node: through an alarm, a crash and the end of all scrapes."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Redis' dashboard and the fleet's, answered by a real Prometheus: through a switchover, a failover, a time without a primary and the end of all scrapes."""
 import asking
 import clusters

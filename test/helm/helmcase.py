@@ -65,7 +65,7 @@ def skip(reason):
 def helms():
     """Every Helm to test with; skips the whole program when there is none."""
     if yaml is None:
-        skip("no module yaml: apt-get install python3-yaml")
+        skip("no module yaml: ./dev setup installs it")
     given = [path for path in os.environ.get("MAINSTAY_HELM", "").split(":") if path]
     try:
         return given or [layout.find("helm")]

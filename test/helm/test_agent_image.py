@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Which image of the agent the charts name, and whether it is pulled: from the checkout, as published, and in upgrades from 0.1.0."""
 import functools
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """When the alerts fire with their defaults, and when not: `promtool test rules` on what the charts render. No API server.
 
 test/monitoring has them on real faults. `--write` renews the plain rule files of monitoring/prometheus.

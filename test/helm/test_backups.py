@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Keys and certificates of backups reach whoever needs them, at a path that is mounted; Redis' drill is like a member. No API server."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The charts in the place of Bitnami's: their names and keys (Rendered), and what a real API server and the Job make of an installed release (Installed).
 test/cluster/test_bitnami_pods.py has the data."""
 import base64

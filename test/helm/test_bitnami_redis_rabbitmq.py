@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """As Rendered of test_bitnami.py, for what only Redis, Valkey and RabbitMQ have. A parent's values are converted, and its users' values are not."""
 import json
 import tempfile

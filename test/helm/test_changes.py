@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Everyday changes of a release: new users and members restart no pod, and an install after persistence.whenDeleted=Delete begins a new cluster."""
 import os
 import subprocess

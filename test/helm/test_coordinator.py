@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the coordinator's chart renders: rights by name, restricted contexts, certificates that say a role. No API server."""
 import base64
 import glob

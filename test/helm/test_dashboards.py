@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The dashboards' ConfigMaps."""
 import json
 import pathlib

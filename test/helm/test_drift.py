@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The example for Flux, judged as its helm-controller detects drift: a forced server-side apply of the release's manifest as a dry run, compared with the
 live objects without the ignored paths. Flux itself does not run."""
 import json

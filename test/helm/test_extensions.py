@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """postgresql.extensionImages: what is rendered for each Kubernetes, and what is refused (docs/EXTENSIONS.md)."""
 import json
 import pathlib

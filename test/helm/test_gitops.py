@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The charts without `lookup`, and the Job that makes their Secrets: rendered, and in a real API server without nodes, where test/kube/jobs.py runs it."""
 import base64
 import concurrent.futures

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the charts do when persistence.size changes, in a real API server without nodes. Pods whose volumes grow: test/cluster/test_volumes.py."""
 import unittest
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The users' Secrets as other namespaces need them: their own labels and annotations, their hosts and ca.crt. In a real API server without nodes."""
 import json
 import re

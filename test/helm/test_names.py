@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Names that people choose: releases, namespaces and Secrets that look like numbers, several charts in one release. No API server."""
 import json
 import os

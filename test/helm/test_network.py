@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Whom the charts' NetworkPolicies let through."""
 import os
 import unittest

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The commands that the notes of a release print do what they say, in their order. Those of `upgrade.from` need two images, and are left out.
 
 The real kubectl and Helm run them. The API server has no nodes, so kubectl gets as far as choosing the pod of `exec` and `port-forward`, and the test goes on there.

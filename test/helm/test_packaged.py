@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The archives of package/charts.py: the same bytes each time, the same objects as the checkout, and nothing in them that points to the checkout."""
 import os
 import re

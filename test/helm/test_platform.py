@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What platforms expect of any chart: global values, names of Services and Secrets, security contexts, annotations for the tools around a pod."""
 import base64
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The connection pool in the chart: rendered, and in a real API server without nodes."""
 import os
 import shutil

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Under a ResourceQuota or a LimitRange, Helm succeeds or names it, and never waits. No controller runs, so the tests say what a quota has used."""
 import unittest
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What helm/rabbitmq renders, beside what holds for every chart (everyvalues.py): nodes' names, cookie and passwords, definitions, ports, TLS,
 memory, what restarts, rights, refusals. No API server."""
 import base64

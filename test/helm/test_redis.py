@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What helm/redis renders, beside what holds for every chart (everyvalues.py): users without their passwords, Sentinel's port, the data
 without volumes, parameters that restart or do not, refusals. No API server."""
 import base64

@@ -1,8 +1,8 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the last release leaves for these charts: its values, which `helm upgrade --reuse-values` takes instead of the new defaults, and its agents, which read the new
 ConfigMap until their pods are replaced. No API server.
 
-released.yaml has both. After a release: /usr/bin/python3 test/helm/test_released.py --write TAG, and the same with test/compat/test_released_configs.py
+released.yaml has both. After a release: build/venv/bin/python3 test/helm/test_released.py --write TAG, and the same with test/compat/test_released_configs.py
 """
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the charts render: rights by name, the token in one container, restricted contexts, resources, no secrets in environments,
 refusals that name the value. No API server."""
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The charts in a real API server without nodes: what the server says to every object, what an upgrade, an uninstall and a reinstall keep,
 what the Role allows and what not. Pods are made by hand from the StatefulSet's template: nobody runs them, but admission looks at them."""
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A release that follows a source, or is followed: what is rendered and refused, and what an API server keeps across upgrades."""
 import base64
 import os

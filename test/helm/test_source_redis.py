@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A release of helm/redis that follows a source, or is followed: what is rendered and refused."""
 import os
 import subprocess

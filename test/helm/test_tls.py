@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The servers' certificate and the renewal: rendered, and in a real API server without nodes."""
 import unittest
 from pathlib import Path

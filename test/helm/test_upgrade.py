@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """PostgreSQL's major upgrade in the chart: what is rendered, what its two scripts do with Debian's server, and what Helm and the Job refuse at each step."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Which version of the server a release runs, in a real API server without nodes: an upgrade keeps what is installed, whatever a newer chart's default
 is; another major version is refused with what to do; what Kubernetes before 1.34 refuses is not asked for."""
 import contextlib

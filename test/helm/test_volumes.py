@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Volumes that outlive the StatefulSet, in a real API server without nodes: the next one runs the version that wrote them."""
 import unittest
 

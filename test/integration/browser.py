@@ -1,4 +1,4 @@
-"""A headless Chromium for tests of pages: Debian's chromium, chromium-driver and python3-selenium, where they are."""
+"""A headless Chromium for tests of pages: Debian's chromium and chromium-driver, where they are."""
 import base64
 import os
 import shutil
@@ -11,10 +11,6 @@ WIDE, NARROW = (1360, 900), (390, 844)
 def missing():
     """What a browser test lacks here; "" : nothing."""
     lacks = [package for program, package in (("chromium", "chromium"), ("chromedriver", "chromium-driver")) if not shutil.which(program)]
-    try:
-        import selenium  # noqa: F401
-    except ImportError:
-        lacks.append("python3-selenium")
     return f"no browser here: `./dev setup --browser` installs {' '.join(lacks)}" if lacks else ""
 
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev demo rabbitmq: three brokers of RabbitMQ on this machine, to look at and to break.
 
 Starts three nodes, each with its shim and its agent, in a scratch folder on free ports; they form one cluster. Prints how to connect

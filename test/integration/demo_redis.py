@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev demo redis: three members of Redis on this machine, to look at and to break.
 
 Starts three redis-servers, each with its shim and its agent, in a scratch folder on free ports; prints how to connect and what to

@@ -297,7 +297,7 @@ class Scratch:
             os.chown(self.path, entry.pw_uid, entry.pw_gid)
         os.chmod(self.path, 0o711)
         # cmdline of the janitor names the folder too; it knows its own PID and leaves itself out.
-        self.janitor = subprocess.Popen(["/usr/bin/python3", "-I", "-c", JANITOR, self.path], stdin=subprocess.PIPE, text=True,
+        self.janitor = subprocess.Popen([sys.executable, "-I", "-c", JANITOR, self.path], stdin=subprocess.PIPE, text=True,
                                         start_new_session=True, cwd="/", stdout=subprocess.DEVNULL,
                                         stderr=subprocess.DEVNULL if not os.environ.get("MAINSTAY_JANITOR_DEBUG") else None)
         self.kept = False

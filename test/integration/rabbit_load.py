@@ -171,7 +171,7 @@ class Load:
     def __init__(self, ports, queues=3, where=None):
         """`where`: PID of a process in whose network the clients are."""
         there = ["/usr/bin/nsenter", f"--net=/proc/{where}/ns/net", "--"] if where else []
-        self.p = subprocess.Popen([*there, "/usr/bin/setpriv", "--pdeathsig", "KILL", "--", "/usr/bin/python3", __file__,
+        self.p = subprocess.Popen([*there, "/usr/bin/setpriv", "--pdeathsig", "KILL", "--", sys.executable, __file__,
                                    json.dumps({"ports": ports, "queues": queues})], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
                                   start_new_session=True)  # Ctrl-C is for its owner, with whom it ends
         if self.p.stdout.readline().strip() != "ready":

@@ -1,4 +1,5 @@
 """Checkouts of released commits, each built once and kept in the cache."""
+import os
 import pathlib
 import subprocess
 
@@ -23,7 +24,8 @@ def build(commit, preset="quick"):
         subprocess.run(["tar", "-x", "-C", home], input=source, check=True, timeout=120)
 
     def compile_programs():
-        subprocess.run([home / "dev", "build", preset, "mainstay", "mainstay-shim"], check=True, timeout=2400, stdout=subprocess.DEVNULL)
+        subprocess.run([home / "dev", "build", preset, "mainstay", "mainstay-shim"], check=True, timeout=2400, stdout=subprocess.DEVNULL,
+                       env={**os.environ, "PATH": f"/usr/bin:{os.environ['PATH']}"})  # they were released with Debian's compilers
     caches.fill_once(home, unpack)
     caches.fill_once(folder, compile_programs)
     return str(folder)

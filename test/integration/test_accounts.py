@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Users and databases of the configuration: made by the primary, kept by whoever is primary, changed by a reload."""
 import json
 import os

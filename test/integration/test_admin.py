@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What administrators do: switchover, pause, fence, restart, reload, reinit. Under an acknowledging load."""
 import json
 import time

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the shim does for images that are not upstream's, and for the variables that a chart's user gives the container."""
 import os
 import subprocess

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The archive in bad times: what people see of it, and that no second is lost by failovers, outages of the storage, or both: docs/BACKUP.md."""
 import json
 import os

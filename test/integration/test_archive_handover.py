@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A member leads as soon as it streams, while the archive is behind: the archive goes on. docs/BACKUP.md, "What is lost"."""
 import concurrent.futures
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A cluster without clients uploads rarely, and that costs neither a write nor time: docs/BACKUP.md."""
 import json
 import time

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a log collector gets of Mainstay: every event of docs/AUDIT.md on real clusters, each line checked against its schema,
 pairs complete, numbers without gaps; the database's log through the shim; a reader that does not read; secrets nowhere.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """WAL and base backups on a storage, and what can be restored from them: docs/BACKUP.md."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every event of backups that docs/AUDIT.md lists is written by real agents, and fits the schema."""
 
 from archive_case import ArchivingCluster

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The agent looks after its archive: settings by a reload, objects that vanish, the last upload at a stop: docs/BACKUP.md."""
 import pathlib
 import shutil

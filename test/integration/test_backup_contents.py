@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a backup or dump does not contain, it names; what it contains comes back. And the wrong user changes nothing."""
 import json
 import os

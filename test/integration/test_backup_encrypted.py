@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Every way back from an encrypted archive, none of which shows the private key or the storage's secret: docs/BACKUP.md, Encryption."""
 import contextlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A flipped bit in a piece of WAL, a history file or a dump is found, on a storage with checksums of its own and on one without.
 Those in base backups and whole segments: test_drill.py, test_backup_trouble.py."""
 import contextlib

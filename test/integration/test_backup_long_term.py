@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Weekly, monthly and yearly backups of PostgreSQL: docs/BACKUP_RETENTION.md.
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the member is rolled back to those programs while the originals expire."""
 import json

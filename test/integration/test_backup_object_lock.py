@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups in a bucket with object lock in compliance mode, on a real MinIO: docs/BACKUP_STORAGE.md."""
 import json
 import time

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A second storage for PostgreSQL's backups, of another kind than the first: docs/BACKUP_STORAGE.md.
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, its agent and its coordinator are asked for the second storage too."""
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What happens to archives and to those who restore them: lost and damaged objects, volumes that are away or too small, another cluster
 in the same place, servers that changed since the backup: docs/BACKUP.md."""
 import json

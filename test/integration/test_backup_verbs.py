@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`backup`, `backup verify` and `restore --to` as a person meets them: what they say, interruptions, a storage that deletes nothing."""
 import contextlib
 import glob

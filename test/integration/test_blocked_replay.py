@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Reports on the standbys hold up their replay for ever, and are retried. Whenever commits need a standby's replay, its clients are disconnected:
 writes go on, and none is acknowledged alone. At all other times the reports run undisturbed."""
 import threading

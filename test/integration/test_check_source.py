@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`mainstay source prepare` and `mainstay source check` against real servers, and the same check in the agent."""
 import os
 import shutil

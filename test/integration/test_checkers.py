@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The checkers check: an overlap, a loss, a stranger and a leftover process must be found (a checker that cannot fail proves
 nothing). No database, no agent."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The log collectors themselves with the configurations of docs/collectors, on the examples of lines, split as containerd splits them.
 
 Neither is in Debian 12, so each runs where it is named:

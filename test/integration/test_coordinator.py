@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The coordinator over a real cluster: what it shows, what it does, and what is left when it is killed."""
 import json
 import os

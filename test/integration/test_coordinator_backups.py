@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups by way of a coordinator: the agents do the work, for whoever may ask for it. docs/COORDINATOR.md, docs/BACKUP.md."""
 import json
 import os

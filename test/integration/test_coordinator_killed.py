@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A coordinator is killed (SIGKILL) in the middle of what it does: the other replica finishes it, and no write is lost."""
 import os
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A dead node is replaced before election.suspicion is over, and a node that only stalls is not. Each member has a network of its own.
 
 The suspicion time is far longer here than any fault, so that the decisions show which rule was at work, however slow the machine is.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev demo as its visitors use it: the tour with its JSON, and Ctrl-C that leaves nothing behind."""
 import json
 import os
@@ -54,7 +54,7 @@ class Demo(unittest.TestCase):
     def test_tour(self):
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "tour.json")
-            run = subprocess.run(["/usr/bin/python3", self.PROGRAM, "--tour", "--profile", "fast", "--json", path], stdout=subprocess.PIPE,
+            run = subprocess.run([sys.executable, self.PROGRAM, "--tour", "--profile", "fast", "--json", path], stdout=subprocess.PIPE,
                                  text=True, timeout=200, check=False)
             sys.stderr.write(run.stdout)
             self.assertEqual(run.returncode, 0)
@@ -75,7 +75,7 @@ class Demo(unittest.TestCase):
         self.assertEqual(started_by(scratch), [])
 
     def interrupted(self, sig):
-        demo = subprocess.Popen(["/usr/bin/python3", self.PROGRAM, *self.ARGUMENTS], stdout=subprocess.PIPE, text=True, start_new_session=True)
+        demo = subprocess.Popen([sys.executable, self.PROGRAM, *self.ARGUMENTS], stdout=subprocess.PIPE, text=True, start_new_session=True)
         text, scratch = "", None
         for line in demo.stdout:
             text += line

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev demo rabbitmq as its visitors use it: the tour with its JSON, and an end that leaves nothing behind."""
 import json
 import os
@@ -28,7 +28,7 @@ class DemoRabbitmq(unittest.TestCase):
     def tour(self, expected, *options):
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "tour.json")
-            run = subprocess.run(["/usr/bin/python3", self.PROGRAM, "--tour", "--json", path, *options], stdout=subprocess.PIPE, text=True, timeout=560,
+            run = subprocess.run([sys.executable, self.PROGRAM, "--tour", "--json", path, *options], stdout=subprocess.PIPE, text=True, timeout=560,
                                  check=False)
             sys.stderr.write(run.stdout)
             self.assertEqual(run.returncode, 0)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev demo redis as its visitors use it: test_demo.py's tests."""
 import os
 import unittest

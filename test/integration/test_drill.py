@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`mainstay backup drill`: a backup is restored somewhere else, and what is wrong with it is told: docs/BACKUP.md."""
 import io
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The durability modes, end to end: what strict blocks, what guarded says before it goes on, what both keep."""
 import os
 import signal

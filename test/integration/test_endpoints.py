@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The HTTP port of a real cluster as load balancers, tools and people of Patroni see it: every endpoint and its code by role, paused,
 with the database or the lock down; changes with and without credentials; a client that does what patronictl does; Debian's HAProxy
 with the page's own configuration in front of three members through a failover; keepalived's check script."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A cluster starts on volumes that hold the data of another server."""
 import os
 import pwd

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Faults of the primary, one at a time, on a running three-member cluster (fast profile) under an acknowledging load."""
 import os
 import time

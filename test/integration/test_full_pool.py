@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Applications take every connection that they can get, at once after each failover. Members come back all the same."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`mainstay status --check=all` fails while clients, the next start or a restore would, and passes again afterwards: docs/POSTGRES.md."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The gRPC API as people call it. docs/API.md runs as it stands against members with mutual TLS: only places and addresses are others, and helm
 and kubectl print their objects instead of applying them. Then grpcurl with its defaults calls the agents of Redis and RabbitMQ."""
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Names that only /etc/hosts knows, on a machine whose name server never answers. The test has a network and those files of its own."""
 import ctypes
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Base backups that have only what changed, with PostgreSQL 17 and later: docs/BACKUP.md, Incremental backups."""
 import filecmp
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a new cluster begins with: the scripts of the shim's --init-dirs, exactly once, and the schemas and grants of the configuration."""
 import glob
 import gzip

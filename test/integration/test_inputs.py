@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What people type, load and revoke: settings and users that the server refuses, a dump with the roles of another cluster, a database
 postgres that is gone. The cluster goes on through restarts and failovers, and `mainstay status` names what is wrong."""
 import os

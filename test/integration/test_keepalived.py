@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Debian's keepalived beside each member, with the check script of docs/ENDPOINTS.md: a virtual address follows the primary.
 
 Each member has a network of its own (redis_net.py). Redis, because its members are the ones that have such networks here: the agent's

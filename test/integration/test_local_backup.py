@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Base backups that a member reads from its own files: equal to the server's own, made by a standby's agent, in bounded memory."""
 import glob
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Members come and go: founding, single member, one more, one fewer, a diverged old primary, a wiped disk."""
 import os
 import pwd

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """/metrics of a member: equal to Debian's postgres_exporter on the same server, complete when the database is not well, bounded."""
 import contextlib
 import json

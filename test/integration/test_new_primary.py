@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The first moments of a term: no commit is acknowledged without a standby, and a second fault loses nothing.
 
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the last class runs two members on those programs."""

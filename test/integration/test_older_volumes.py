@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Volumes come back as older snapshots: nobody opens with less than is known to exist, and no better copy is overwritten."""
 import os
 import shutil

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The coordinator's page in a real browser, over a real cluster and over a thousand made-up ones. Skipped where there is no Chromium.
 
 MAINSTAY_PICTURES=DIR keeps what was seen; the pictures in docs/images are made so.

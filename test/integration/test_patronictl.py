@@ -5,7 +5,6 @@ import json
 import os
 import re
 import subprocess
-import sys
 import time
 
 from base import BOUND, ClusterCase, main
@@ -24,7 +23,7 @@ class Patronictl(ClusterCase):
         with open(path, "w", encoding="utf-8") as f:
             json.dump({"scope": self.c.name, "mainstay": {"url": f"http://127.0.0.1:{by.http_port}"},
                        "restapi": {"authentication": {"username": USER, "password": PASSWORD}}}, f)
-        done = subprocess.run([sys.executable, TOOL, "-c", path, *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=150,
+        done = subprocess.run(["/usr/bin/python3", TOOL, "-c", path, *args], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=150,
                               stdin=subprocess.DEVNULL, check=False, env={**os.environ, "LC_ALL": "C.UTF-8", "PYTHONDONTWRITEBYTECODE": "1"})
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertNotRegex(done.stdout, "Traceback|WARNING|ERROR|[Ff]ailed", done.stdout)

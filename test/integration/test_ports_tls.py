@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Sentinel port and the HTTP port answer TLS with the member's certificate, without a setting."""
 import socket
 import ssl

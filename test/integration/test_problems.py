@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Problem ids from a real server to `status`, JSON and the metrics; the setting `silence`; and Redis' error counters as a witness."""
 import json
 import socket

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The agent beside a real RabbitMQ node, under the shim: it starts it, tells its state by the probes, relays its metrics, takes its log and its
 events, survives its own end, and starts the node again when that ends by itself."""
 import base64

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Three agents with their shims and real RabbitMQ nodes, under a confirming publisher and an acknowledging consumer: they found one cluster from
 blank disks, an agent's end stops no broker, a lost disk is repaired and shown step by step, a restart and a pod's end wait for their turn, a member
 is taken out. No confirmed message is lost; no person does more than ask."""

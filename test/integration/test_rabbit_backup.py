@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A real broker backs up its definitions to backup.url and is lost. A new cluster of three, with the same name and storage, starts from them."""
 import glob
 import json

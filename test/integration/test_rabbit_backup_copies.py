@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Copies of the backups of RabbitMQ's definitions, with one real broker: docs/BACKUP_RETENTION.md and docs/BACKUP_STORAGE.md.
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the agent is rolled back to that release in the end."""
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Control of three real RabbitMQ nodes by Erlang's distribution: replicas, a frozen member, a killed one, a cut between them, a full stop,
 a member that lost its disk."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Control of one real RabbitMQ node by Erlang's distribution: what it says when well, booting, stopped, frozen, killed, under an alarm;
 what the client says of a wrong cookie; and that a connection that is kept alive stays."""
 import os

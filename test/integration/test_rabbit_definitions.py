@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Declarations, rotation of credentials, backups and feature flags, by the agent beside a real RabbitMQ node: what is otherwise is reported and, on
 request, repaired; what cannot be changed in place or was not declared is left; credentials change while a publisher and a consumer go on; a backup makes
 another cluster with an id of its own."""

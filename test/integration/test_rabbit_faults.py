@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What machines and networks do to three RabbitMQ nodes with their agents, each in a network of its own, under a confirming publisher and an
 acknowledging consumer: killed, frozen, stopped together, without memory, without disks, cut off from one, from one way, from everybody. After each
 the cluster is healthy by itself, it is the same one, every queue has three replicas, and messages flow; at the end no confirmed message is missing."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Settings that RabbitMQ refuses, on three members: the cluster goes on through restarts, a killed broker and a loss of power, and
 `mainstay status` names each of them before it could do harm."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """RabbitMQ 4.2 keeps its metadata in Khepri, which wants a majority of the members: a member without one is not ready, and when two of three
 disks are lost a person brings up the third, with its queues; the others join it.
 `./dev test --versions rabbitmq=4.2 --tests rabbit_khepri` runs it."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """RabbitMQ's end-to-end probe, the evaluation of its state and the relay of its metrics, on a real node that is well, blocked, full, frozen, drained,
 killed, and that knows our user no more."""
 import json

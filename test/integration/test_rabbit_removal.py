@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a member takes with it when it leaves: three agents with real RabbitMQ nodes, streams, and a classic queue with messages. Streams keep their
 replicas, the last copy of anything is moved or stays where it is, and from three members down to one no confirmed message is lost."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A restart of the broker does not bring a deleted virtual host back, and new definitions need no restart.
 A replica that a crash has emptied is filled again."""
 import json

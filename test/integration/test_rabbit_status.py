@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`mainstay status --check=all` beside real RabbitMQ nodes: it fails, with the cause, while clients are turned away or the next start would differ
 from what runs, and passes again when the cause has gone. The Erlang cookie is changed without a restart."""
 import contextlib

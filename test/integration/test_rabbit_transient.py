@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Non-durable queues of a node that is dead or cut off hold up nobody: docs/RABBITMQ.md, Network partitions."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A volume that has another chart's RabbitMQ in another folder: no broker starts on an empty directory beside it."""
 import os
 import unittest

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Another version of RabbitMQ, one member after the other, as a rolling update of pods does it: with all feature flags on, no confirmed message is lost.
 
 From $MAINSTAY_RABBIT_FROM (programs) with $MAINSTAY_ERLANG_FROM to $MAINSTAY_RABBIT_BIN with $MAINSTAY_ERLANG_BIN: ./dev test --versions."""

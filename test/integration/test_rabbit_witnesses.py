@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What clients of a real RabbitMQ node get, although its probe succeeds: refusals, crashed queues, failed writes, and its certificate."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Three members with real redis-servers: failovers and switchovers under acknowledging writers (what must hold: redis_case.py)."""
 import statistics
 import time

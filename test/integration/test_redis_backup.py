@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups of Redis in short: a restore to a time, across a failover, and in place. docs/REDIS_BACKUP.md."""
 import unittest
 

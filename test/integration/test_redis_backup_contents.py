@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What comes back from a backup of Redis: all types, lifetimes, functions, the largest value; and which servers are refused."""
 import contextlib
 import os

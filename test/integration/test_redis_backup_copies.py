@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Copies of Redis' backups: docs/BACKUP_RETENTION.md and docs/BACKUP_STORAGE.md.
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, a member is also rolled back to those programs."""
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The recorder of Redis while members and the storage fail: it leaves no gap or names it, and is never taken for a replica."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Hash fields that are past due when they are restored, which Redis' loader mishandles. lib/backup/redis/lifetimes.h."""
 import contextlib
 import time

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A restore of Redis replaces all data or none, and they stay: damaged objects, kills on the way, restarts afterwards."""
 import subprocess
 

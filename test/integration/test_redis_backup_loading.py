@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A server loads what a restore of Redis writes: after every write command, with the settings that the data need, and before the primary closes."""
 import contextlib
 import json

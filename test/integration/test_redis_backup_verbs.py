@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups of Redis from day to day: turning them on, encryption, retention, drills, a coordinator, and a restore without Mainstay."""
 import contextlib
 import json

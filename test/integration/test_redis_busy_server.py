@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A Redis that does not do what is asked of it, told apart by what is done about it: a busy or loading one is neither hung nor dead, a
 full one is not ill, and one that forks goes on. In the default profile: a busy machine shall change no primary either. What becomes of
 writes under a full disk, full memory and a slow script: test_redis_full.py.

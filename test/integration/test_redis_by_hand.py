@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Commands that an administrator sends past Mainstay: what it needs is mended, and the rest is named in `status`."""
 import functools
 

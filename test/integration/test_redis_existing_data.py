@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Servers that had data before they became a cluster (a setup with Sentinels, a backup put in place): none of them is overwritten."""
 import contextlib
 import os

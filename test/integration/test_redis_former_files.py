@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """One member takes over the directory of a server that ran without Mainstay: it loads the file that this server wrote last, and takes its password."""
 import glob
 import os

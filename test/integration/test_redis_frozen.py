@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What stands still and wakes up again: server, agent, shim, the whole machine; replicas that are frozen or half copied."""
 import signal
 import time

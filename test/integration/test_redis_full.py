@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A disk that is full, memory that is full, a script that does not end: the primary refuses writes. Unless another member would
 take them, it stays, says what is wrong, and goes on by itself once there is room."""
 import ctypes

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A primary that is cut off, with clients at its side: each member has a network of its own (redis_net.py).
 
 What must hold exactly: when another member acknowledges its first write the old primary acknowledges nothing any more. Measured and

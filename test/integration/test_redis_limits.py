@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A Redis at its limits of time, connections and memory: it is not killed, keeps its keys, and `status` says what is wrong."""
 import os
 import signal

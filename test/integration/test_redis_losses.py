@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Losses of data that users of Sentinel and of Redis operators have reported, each as a test by its tracker's name.
 
 SP is spotahome/redis-operator, OT OT-CONTAINER-KIT/redis-operator, R redis/redis; "row" is a measurement of Sentinel that

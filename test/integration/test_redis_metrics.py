@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Redis' metrics: equal to Debian's redis_exporter on the same servers, complete when the server is not well, bounded, cheap to ask for."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A module that the chart's script finds where the official image of Redis 8 has its own: every member has it, also after a failover."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a log collector and an operator see of Redis: the server's own log, its rings (slow log, ACL log, latency monitor) with
 what was missed, no secret of any command, and what a failover lost, in status, audit and metrics.
 """

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A primary stops cleanly while its replicas lag. It waits for one of them as long as its grace period lasts, and if that is not enough, the writes that
 only it has are kept and reported (docs/REDIS.md). A busy replica is a stopped process here, so the test decides when it goes on."""
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Faults at each step of a switchover and of a promotion. The agent's commands to its server come through a proxy (redis_fault_proxy.py) that
 holds the one that a test names; then server or agent is killed, or stopped, and the proxy releases it.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Another version of the server, one member after the other, as a rolling update of pods does it: nothing that a replica confirmed is lost.
 
 From Debian's Redis, or $MAINSTAY_REDIS_FROM, to what is in $MAINSTAY_REDIS_BIN (./dev test --versions): folders with the programs."""

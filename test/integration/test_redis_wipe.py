@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Redis members that come back without their data, or with less, in each way to keep them: none, RDB, AOF, an empty volume."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Agents of 0.1 read only format 1. In a cluster that follows a source, whose record and state have format 2, they must open and change nothing.
 
 MAINSTAY_RELEASED_BUILD names a build folder of commit 09a8e5b7 or 4de502a. CI has none, so run this by hand after a change of either format.

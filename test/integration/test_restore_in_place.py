@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`mainstay restore --in-place`: a cluster's data go back to an earlier second, and the cluster goes on: docs/RESTORE.md."""
 import os
 import threading

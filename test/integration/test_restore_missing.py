@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Restores when something is gone: a library that the settings name, an object of the archive, the member that restored. docs/RESTORE.md."""
 import glob
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Restores that go back beyond a switchover or a DROP DATABASE, and the cluster that comes of them: docs/RESTORE.md."""
 import datetime
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Restores of data whose WAL and tablespaces have volumes of their own, also when the power fails: docs/RESTORE.md."""
 import glob
 import os

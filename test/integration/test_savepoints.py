@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A transaction with more than 64 savepoints is open at a checkpoint: a standby that starts there takes no connections until that
 transaction has ended. Members must come back all the same, whoever was killed meanwhile."""
 import os

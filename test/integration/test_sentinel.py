@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Sentinel port under real clients: redis-py and Ruby's redis, unedited, through failovers of real servers that the test drives."""
 import os
 import subprocess

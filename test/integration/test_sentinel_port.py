@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Sentinel port of a real agent: thousands of subscribers, its limit, and the port for TLS."""
 import pathlib
 import resource

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The status reports errors that recur in the server's log, and what must move and does not: docs/POSTGRES_INTERNALS.md, Health checks."""
 import time
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Parts of PostgreSQL that take longer than `start_timeout` or `stop_timeout`: replay after a crash, a hung standby, and the users' archive_command."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Slow is not dead: volumes that are throttled, or that pause for all members, for the primary, or only for its agent's own writes."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A live database moves in from a plain PostgreSQL and back, and two sites swap, under counted writes (docs/MOVING.md, docs/SECOND_SITE.md)."""
 from audit_case import SOURCE_ACTIONS, Page
 from base import main, say

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A cluster follows another one's archive, with no link between the two, and two such sites swap."""
 import json
 import os

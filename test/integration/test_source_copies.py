@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The volumes of a site that follows are copied, as for a drill or a move. One demotion still opens one site."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A live database moves in from a real Patroni cluster, which then follows as a standby cluster, and back."""
 import contextlib
 import json

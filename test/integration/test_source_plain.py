@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A cluster follows a plain PostgreSQL while things go wrong there, here and between them."""
 import contextlib
 import os

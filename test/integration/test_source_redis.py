@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A live Redis moves in from a plain server and back, under counted writes (docs/REDIS_MOVING.md)."""
 from base import main, say
 from procs import now_ns

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A Redis cluster follows servers that are not Mainstay's, while they and its own members fail."""
 import contextlib
 import os

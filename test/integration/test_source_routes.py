@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Something stands between a cluster and its source: a member that is no longer primary, a load balancer, a pooler."""
 import os
 import pathlib

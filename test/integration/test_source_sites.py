@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Two Mainstay clusters name each other as their source, and swap while things go wrong."""
 import datetime
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """docs/STATUS.md shows what the programs print. Each test brings a cluster of the demo into the situations of the page's sections and runs their commands.
 
 If the output has changed on purpose, copy it from the failure into the page."""

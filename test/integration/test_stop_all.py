@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """All members are stopped in good order and started again: `Lost` shows every write that is gone, and nothing else."""
 import concurrent.futures
 import json

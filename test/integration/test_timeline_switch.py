@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A new timeline's first segment begins with a copy of its parent's, and a standby receives that copy again. One that is interrupted there has lost nothing."""
 import pathlib
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A whole cluster whose agents talk by mutual TLS: it founds, fails over, changes its certificates, and is administered."""
 import os
 import re

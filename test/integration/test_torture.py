@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What ./dev torture stands on: a seed's schedule never changes, every step can be done, a disk loses at a power cut what was not synced.
 No server, no agent."""
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """PostgreSQL gets its next major version under counted writes, by the steps of docs/MAJOR_UPGRADE.md."""
 import procs
 from audit_case import UPGRADE_ACTIONS, Page

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Backups go on across a major upgrade and its undoing, and the times before stay restorable: docs/BACKUP.md."""
 import glob
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A major upgrade that begins by itself, and `mainstay upgrade` by way of a coordinator."""
 import json
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A major upgrade gives the same data on all members: whatever writes meanwhile, and whichever indexes it makes stale."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Agent, shim or node die at each step of a major upgrade: one version serves afterwards, with every write."""
 import fcntl
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A major upgrade of servers as people have them: made by Docker's image, and with settings in every place."""
 import pathlib
 import re

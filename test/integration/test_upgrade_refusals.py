@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What would break a major upgrade is refused beforehand, with the remedy, and the old version serves on."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Each major version goes to the newest under counted writes, in clusters of several shapes; and the way back."""
 import os
 

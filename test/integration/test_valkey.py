@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """test_redis.py with Valkey: its programs are in $MAINSTAY_REDIS_BIN (./dev test --versions), or valkey-server is on the PATH."""
 import os
 import re

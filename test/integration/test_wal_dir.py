@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """postgresql.wal_dir through a cluster's life, and what `status` says of WAL that fills a volume: docs/VOLUMES.md."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The status follows what clients get, whatever the cause: docs/POSTGRES_INTERNALS.md, Health checks."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev torture: what machines, networks and people do to a real cluster, for as long as you like, judged all the time.
 
 Each round is drawn from the seed: servers, agents and shims killed or stopped, members cut off, power cuts of one machine or of all (what was

@@ -124,7 +124,7 @@ def live_all(play, lives, jobs, journal, say):
             while waiting and len(running) < jobs:
                 life = waiting.pop(0)
                 result, sender = multiprocessing.Pipe(duplex=False)
-                worker = multiprocessing.Process(target=work, args=(play, life, sender), daemon=True)
+                worker = multiprocessing.get_context("fork").Process(target=work, args=(play, life, sender), daemon=True)
                 journal.add(life.number, "begun")
                 worker.start()
                 sender.close()

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev test --versions: whole clusters, and the engines' own tests, with every version of the servers that can be had, one after the other.
 
 Debian's own are there. The others come from conda-forge by micromamba (or mamba, conda), or from Debian's backports and later releases, into the

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Enforces NetworkPolicies in the bed with this prefix, as packet filters of its nodes. Bed.enforce_policies starts it.
 
 The filters are in the table mangle, which sees packets after a Service's address was replaced, and has no rules of kube-proxy that could accept them first.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The bed's storage driver: makes, grows and removes the volumes of the class `expanding`. The bed starts it with its prefix.
 
 Each volume is a tmpfs of exactly its size, because that fills up for real and grows by a remount, which few machines allow for a mounted ext4.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The light form (apiserver.py): a real API server with rights, outages and an audit log; nothing of it outlives its user.
 
 Status 3: this machine has neither $KUBEBUILDER_ASSETS nor what `./dev kube build` makes.

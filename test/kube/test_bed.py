@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The test bed does what a Kubernetes does, and leaves nothing: pods, native sidecars, volumes, Services, names, dying nodes.
 
 A bed of its own ('tbed') beside one that a person may have up, of $MAINSTAY_BED_NODES nodes (3). Status 3: this machine cannot, and why.

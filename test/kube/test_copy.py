@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A namespace is restored into a second Kubernetes while the original runs, with the same names, passwords and backup storage, and with
 the original's members within its reach: docs/KUBERNETES.md, A copy of the namespace.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The API server failing in every way, in front of three real members under an acknowledging load. Each fault ends; then, without a
 human: no acknowledged row is lost, never two members accepted writes, and there is one primary that all follow.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The agents under exactly the chart's Role: every request they make stands in requests.golden, nothing is refused, and what the
 lock costs the API server stays within its budget (0.5 writes a second and cluster, no polling reads).
 

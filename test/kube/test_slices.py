@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Service of the primary follows the role: a real API server, Kubernetes' own EndpointSlice controller, the chart's Services, and
 three real members whose pods are objects. From the new primary's own word (role.change in its audit log) until the slice holds its
 address and no other; and never two addresses at once, or clients would reach somebody who is not the primary.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A coordinator that knows Kubernetes' users: real tokens of a real API server, the rights of a ClusterRole.
 
 Status 3: this machine has no API server (./dev kube build).

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The manual's site in Chromium, opened from a folder. MAINSTAY_PICTURES=DIR keeps screenshots."""
 import os
 import unittest

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The manual's site: its search answers people's questions, no link is dead, and it loads nothing from elsewhere."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """./dev torture --noise: a busy PostgreSQL application with errors of its own must raise no alarm.
 
 It violates constraints, deadlocks, times out and gives wrong passwords. Meanwhile there are base backups, a schema migration, a switchover, and slow

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The alerts on backups beside a real cluster and storage: each fires for its fault, says why, and ends after its remedy."""
 from alert_case import QUICK, main
 from archive_case import ArchivingCluster, s3_server

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An import with backups and a pool, beside the alerts: none while it copies or follows, and one when it stalls."""
 import os
 

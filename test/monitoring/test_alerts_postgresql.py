@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The PostgreSQL chart's alerts beside a real cluster: each fires for its fault, says why, and ends after its remedy."""
 import concurrent.futures
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The RabbitMQ chart's alerts beside three real brokers: each fires for its fault, says why, and ends after its remedy."""
 import os
 import signal

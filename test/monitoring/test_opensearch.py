@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """monitoring/opensearch and docs/LOG_ALERTS.md. `Files` needs no server. `Live` installs as the page says, puts the lines of real faults and of
 quiet times into a real OpenSearch, and runs every monitor and the review on each scene. It prints the messages, which the page shows.
 """

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Mutation check of RabbitMQ's maintenance: one-line mistakes in its rules, each of which the unit tests or the simulation must notice.
 
 usage: maintenance.py [--only NAME...] [--list]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Mutation check of the core: one-line mistakes in the table and the timing rules, each of which the scenarios or the
 simulation must notice.
 

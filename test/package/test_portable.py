@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The archive of the command line, in root file systems with Debian 11's glibc and with none, and in a network that has only loopback."""
 import ctypes
 import http.server

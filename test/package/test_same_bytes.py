@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Two builds give the same bytes: the second one in another folder, later, with another umask and without the compiler cache."""
 import unittest
 

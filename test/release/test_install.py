@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A release is pushed to a registry and installed from there on the test bed, whose nodes have only PostgreSQL's image.
 
 Each node has its own loopback, so each gets a registry at localhost:5000, all on the same files. Helm's has TLS; containerd asks localhost without."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`./dev release` against a real registry, in a network namespace that has only loopback: a tool that called a public service would fail."""
 import base64
 import hashlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """docs/TUTORIAL.md as a newcomer reads it: its commands, unchanged and in one shell, on a Kubernetes of one node, with a release in a registry.
 The reader has only the role `admin` in a namespace that enforces the `restricted` policy.
 

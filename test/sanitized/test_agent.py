@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The whole agent under AddressSanitizer and UBSan, beside real servers. The preset `asan` leaves out all that needs gRPC or libpq."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Azure's Blob service for tests, after its REST documentation (fake_storage.py). Its account is "account".
 
 It checks the shared key (the same in `keys`: {"account": base64}), the date (15 minutes), Content-MD5 and If-None-Match. A SAS token is good when its

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Google Cloud Storage's XML API and its token service for tests, after their documentation (fake_storage.py).
 
 POST /token exchanges a signed claim of a service account for a bearer token. `keys` are {"email": public key in PEM}; the signature is checked by

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An HTTP proxy for tests (fake_storage.py). It knows CONNECT only, and only to 127.0.0.1 at `options`: {"ports": [...]}.
 
 One more fault: "garbage", an answer that is not HTTP.

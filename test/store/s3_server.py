@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An S3 storage for tests: as strict as the good ones, and as bad as a test wants (fake_storage.py).
 
 It checks signature V4 with code of its own, the date (15 minutes), Content-MD5, SHA-256 and If-None-Match. Its keys are {"id": "secret"}.

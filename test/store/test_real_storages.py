@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The conformance suite of lib/store on servers that others wrote (storages.py). What is not installed is fetched.
 
 usage: test_real_storages.py [minio] [garage] [azurite]     (default: all)

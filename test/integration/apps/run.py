@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Real applications live on Mainstay through what a seed draws, and judge it. docs/APPLICATIONS.md has what they may see.
 
 A life fails on a lost, doubled or misplaced write, on an error or an exit that the page does not name, on an application that does not work

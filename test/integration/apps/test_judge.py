@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The judge of `./dev test apps` finds each thing that it is for, and the page has what the suite reads."""
 import pathlib
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Who takes over, and whether writes go on, when the member that lacks a library matters to the election (docs/EXTENSIONS.md)."""
 import shutil
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A member that lacks a library never becomes primary of data that need it, and no other member loses that right (docs/EXTENSIONS.md)."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A plain PostgreSQL 18 with pgvector and PostGIS from directories of their own, wherever a server starts (docs/EXTENSIONS.md)."""
 import os
 import pathlib

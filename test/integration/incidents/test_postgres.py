@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """While an application is down, `status` names the culprit, and its remedy helps: docs/TROUBLESHOOTING.md, The application fails.
 
 Each incident has a database of its own, so that several run side by side, and none may be blamed for another.

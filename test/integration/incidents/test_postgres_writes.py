@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Incidents of test_postgres.py's kind that need the server for themselves, because its writing transactions are counted for all databases together."""
 import itertools
 import time

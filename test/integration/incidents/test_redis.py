@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """While an application is down, `status` names the culprit, and its remedy helps: docs/REDIS.md, The application fails."""
 import contextlib
 import pathlib

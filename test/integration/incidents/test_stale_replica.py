@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A replica that serves old data says so in plain `status`: docs/TROUBLESHOOTING.md, A replica does not come back."""
 from harness import BOUND, ClusterCase, main
 

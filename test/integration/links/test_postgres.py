@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """TLS between PostgreSQL's members, judged by what a relay in front of each server sees (docs/ENCRYPTION.md).
 
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the rolling upgrade begins on those programs; otherwise with `tls.database: false`."""

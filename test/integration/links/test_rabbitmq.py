@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """TLS between RabbitMQ's brokers and for their clients, judged by captured packets and by handshakes (docs/ENCRYPTION.md).
 
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the installed cluster begins on those programs; otherwise with `tls.database: false`."""

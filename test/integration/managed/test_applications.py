@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The Django and Rails sites of `./dev test apps` are imported while they take orders, and deploy a migration meanwhile."""
 import contextlib
 import itertools

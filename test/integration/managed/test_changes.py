@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What happens in the weeks of an import: migrations, new tables, locks, interruptions, and the estimate of the pause."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Agent, shim and node are killed at each step of an import: never two writable sides, and never an open cluster that lacks a row."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Imports from imitations of RDS, Cloud SQL and Azure: the copy, what status names, the cutover and the rollback (docs/FROM_MANAGED.md)."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What `mainstay source check` passes, works: roles, providers with objects of their own, and the way back (docs/FROM_MANAGED.md)."""
 from harness import APP, Failure, main  # first, since it puts the next ones on the path
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tables that the running cluster copies: while the stream lags or fails, with rows that a constraint would refuse, and beside a released agent."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The remedies that an import prints are followed, with no more rights at the source than the provider's administrator has.
 
 `old.superuser` only makes the trouble, and `old.set_parameters` stands for the provider's console."""

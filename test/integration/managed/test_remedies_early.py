@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """As test_remedies.py, for what keeps an import from beginning: versions, the image, the volume, the login, and a first copy that fails."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """As test_remedies.py, for a cutover that must wait, for the time after it, and for an import that cannot go on."""
 import os
 import re

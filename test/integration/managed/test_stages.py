@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The agent dies just before and just after each change of an import's stage (lib/engine/postgres/import/state.h), in a fixed order.
 
 A trigger holds every change until the test lets it pass, so no step depends on timing."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """An import into the version that the suite runs on, from the one before it; into 13 from 13."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Logins, TLS, settings, status and metrics of a pool (docs/POOL.md)."""
 import os
 import re

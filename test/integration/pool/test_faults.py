@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Pools when the primary, its agent, PgBouncer or `mainstay pool` dies or freezes (docs/POOL.md)."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Pools in session mode and before the replicas, a longer hold, and a forced switchover (docs/POOL.md)."""
 import select
 from concurrent.futures import ThreadPoolExecutor

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """No client of a pool sees an error when the primary stops on purpose (docs/POOL.md)."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A switchover in which Redis' clients see no error, and faults while the former primary's ports are closed (docs/REDIS_CLIENTS.md)."""
 import os
 import pathlib

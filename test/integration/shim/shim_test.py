@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The real mainstay-shim against hostile process trees and hostile clients, and with a real PostgreSQL 15.
 
 Usage: shim_test.py SHIM STORM [unittest arguments: Deadline, Tools.test_refusals, -v ...]. Needs root (it drops to `postgres` and
