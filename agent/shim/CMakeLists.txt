@@ -17,6 +17,9 @@ if(NOT MAINSTAY_SANITIZE)
     set_target_properties(mainstay-shim PROPERTIES LINKER_LANGUAGE C)
   endif()
   target_link_options(mainstay-shim PRIVATE -static-pie -Wl,--gc-sections -Wl,-z,relro,-z,now -Wl,-z,noexecstack)
+  if(MAINSTAY_AGENT AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")  # it needs glibc 2.36, and Debian 12's ld has it only there
+    target_link_options(mainstay-shim PRIVATE LINKER:-z,pack-relative-relocs)  # 40 KiB less
+  endif()
   set_target_properties(mainstay-shim PROPERTIES SKIP_BUILD_RPATH ON)  # a static program that has one crashes at its start
 endif()
 install(TARGETS mainstay-shim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

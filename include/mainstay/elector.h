@@ -21,6 +21,11 @@
 #include <memory>
 #include <string>
 
+// Debian 12's Abseil includes <ciso646>, which newer libstdc++ answers with a #warning. That must not stop a build with -Werror.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wcpp"
+#include "absl/base/config.h"
+#pragma GCC diagnostic pop
 #include "absl/status/status.h"
 
 namespace mainstay {

@@ -37,7 +37,7 @@ OF_THE_IMAGE = b'export PGUSER="$POSTGRES_USER"\n"${psql[@]}" --dbname="$POSTGRE
 def image_with_extension(folder):
     """Its tag tells nothing about PostgreSQL, its user postgres is 70 as on Alpine, and it has a script for new clusters."""
     with tarfile.open(f"{layout.images_dir()}/postgres.tar") as base:
-        base.extractall(folder)
+        base.extractall(folder, filter="fully_trusted")
     with open(f"{folder}/manifest.json", encoding="utf-8") as f:
         manifest, = json.load(f)
     with open(f"{folder}/{manifest['Config']}", encoding="utf-8") as f:

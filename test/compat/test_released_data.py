@@ -92,7 +92,7 @@ class ReleasedData(unittest.TestCase):
     def setUp(self):
         self.c = self.enterContext(SmallCluster())
         with tarfile.open(FILE) as tar:
-            tar.extractall(self.c.top)
+            tar.extractall(self.c.top, filter="fully_trusted")  # with its permissions and links
             for name in tar.getnames():
                 self.c.own(self.c.top / name)
         self.expected = json.loads((self.c.top / "expected.json").read_text())

@@ -4,6 +4,8 @@ import socket
 import ssl
 import subprocess
 
+CA_USAGE = ("-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python's default context refuses a CA without it
+
 
 def run(*argv):
     subprocess.run(["/usr/bin/openssl", *argv], check=True, capture_output=True, timeout=30)
@@ -15,7 +17,7 @@ class Authority:
         os.makedirs(folder, exist_ok=True)
         self.key, self.cert = os.path.join(folder, name + ".key"), os.path.join(folder, name + ".crt")
         run("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", self.key)
-        run("req", "-x509", "-new", "-key", self.key, "-subj", f"/CN={name}", "-days", "30", "-out", self.cert)
+        run("req", "-x509", "-new", "-key", self.key, "-subj", f"/CN={name}", "-days", "30", *CA_USAGE, "-out", self.cert)
 
     def issue(self, to, common_name, dns, days=1):
         """tls.key, tls.crt and ca.crt in the folder `to`, each replaced at once."""

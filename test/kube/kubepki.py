@@ -15,7 +15,7 @@ def make_ca(folder):
     os.makedirs(folder, mode=0o755, exist_ok=True)
     key, crt = os.path.join(folder, "ca.key"), os.path.join(folder, "ca.crt")
     shell.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-keyout", key,
-               "-out", crt, "-days", DAYS, "-subj", "/CN=mainstay test bed"])
+               "-out", crt, "-days", DAYS, "-subj", "/CN=mainstay test bed", "-addext", "keyUsage=critical,keyCertSign,cRLSign"])
     sa = os.path.join(folder, "sa.key")
     shell.run(["openssl", "ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", sa])
     shell.run(["openssl", "ec", "-in", sa, "-pubout", "-out", os.path.join(folder, "sa.pub")])

@@ -76,7 +76,7 @@ def images(out):
         assert config["architecture"] == entry["platform"]["architecture"]
         found[config["architecture"]] = config, scratch()
         with tarfile.open(fileobj=io.BytesIO(layer)) as tar:
-            tar.extractall(found[config["architecture"]][1])
+            tar.extractall(found[config["architecture"]][1], filter="fully_trusted")
     return found
 
 

@@ -85,14 +85,14 @@ def self_signed(dns, kind="ecdsa"):
 def authority(folder, name):
     """It lasts so long that `status` does not warn."""
     out = pki.Authority(os.path.join(folder, name), name)
-    pki.run("req", "-x509", "-new", "-key", out.key, "-subj", f"/CN={name}", "-days", "365", "-out", out.cert)
+    pki.run("req", "-x509", "-new", "-key", out.key, "-subj", f"/CN={name}", "-days", "365", *pki.CA_USAGE, "-out", out.cert)
     return out
 
 
 def intermediate(folder, name):
     """An issuing CA below a root that nobody else gets."""
     root, out = authority(folder, name + " root"), authority(folder, name)
-    pki.run("req", "-x509", "-new", "-key", out.key, "-subj", f"/CN={name}", "-days", "365", "-CA", root.cert, "-CAkey", root.key, "-out", out.cert)
+    pki.run("req", "-x509", "-new", "-key", out.key, "-subj", f"/CN={name}", "-days", "365", *pki.CA_USAGE, "-CA", root.cert, "-CAkey", root.key, "-out", out.cert)
     return out
 
 
