@@ -125,7 +125,8 @@ class TestBed(unittest.TestCase):
             self.bed.wait(f"Service on {node.name}", lambda n=node: self.query("select 1", n.name, self.service()), 10)
         self.query("create table t as select 42 as x", "n1", self.service())
         self.assertTrue(os.path.exists(os.path.join(self.bed.volume_path("data-db-0"), "pgdata", "PG_VERSION")))
-        self.assertEqual(self.bed.kubectl("exec", "db-0", "--", "sh", "-c", "ulimit -Sn").strip(), "1024")
+        # The server's limit: that of a command in `kubectl exec` is subject to a race in runc (its issue 4195).
+        self.assertRegex(self.bed.kubectl("exec", "db-0", "--", "cat", "/proc/1/limits"), r"Max open files +1024 ")
 
     def test_4_names(self):
         told = self.bed.kubectl("exec", "db-0", "--", "getent", "hosts", "db", "db-0.db-all.default.svc.cluster.local")

@@ -97,7 +97,7 @@ class Portable(FailoverCase):
     def test_beside_an_older_glibc_and_its_modules(self):
         (OLD / "etc/nsswitch.conf").write_text("hosts: myhostname files dns\npasswd: compat\n")
         shutil.copy(ROOT / "build/release/agent/mainstay", OLD)
-        self.assertRegex(run("chroot", OLD, "/mainstay", "--version").stderr, r"GLIBC_2\.3[68]' not found")
+        self.assertRegex(run("chroot", OLD, "/mainstay", "--version").stderr, r"GLIBC_2\.34' not found")
         self.works_in(OLD)
 
     def test_it_is_an_agent_as_well(self):
