@@ -156,15 +156,11 @@ if(MAINSTAY_STATIC)
       endif()
     endif()
   endif()
-  # Since 18, clang mangles Cord(std::string&&) otherwise than g++, which built Debian's Abseil.
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18 AND "absl::cord" IN_LIST imported)
-    get_target_property(cord absl::cord LOCATION)
-    execute_process(COMMAND ${CMAKE_NM} ${cord} OUTPUT_VARIABLE symbols ERROR_QUIET)
-    if(symbols MATCHES "(_ZN4absl[0-9a-z_]+CordC1INSt7__cxx11[A-Za-z0-9_]+SaIcEEE)Li0EEEOT_")
-      set(by_clang ${CMAKE_MATCH_1}TnNSt9enable_ifIXsr3std7is_sameIT_S8_EE5valueEiE4typeELi0EEEOSA_)
-      target_link_options(absl::cord INTERFACE -Wl,-u,${CMAKE_MATCH_0},--defsym=${by_clang}=${CMAKE_MATCH_0})
-    endif()
-  endif()
+endif()
+
+# Since 18, clang mangles templates such as Cord(std::string&&) otherwise than g++, which built Debian's Abseil.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
+  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-fclang-abi-compat=17>)
 endif()
 
 # ---- linker -----------------------------------------------------------------------------------------------------------
