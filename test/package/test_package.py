@@ -85,7 +85,6 @@ class Materials(unittest.TestCase):
     def test_every_header_that_was_compiled_is_of_a_listed_library(self):
         objects = [name for name in output("ninja", "-C", BUILD, "-t", "inputs", "agent/mainstay").split() if name.endswith((".o", ".gch"))]
         headers = {os.path.realpath(word) for word in set(output("ninja", "-C", BUILD, "-t", "deps", *objects).split()) if word.startswith("/usr/")}
-        headers = {header for header in headers if not header.startswith("/usr/local/")}  # of a GCC that was installed there
         owners = {line.partition(":")[0] for line in output("dpkg", "-S", *headers).splitlines()} - {"linux-libc-dev"}  # the kernel's interface: no code
         self.assertGreater(len(owners), 15)
         sources = set(output("dpkg-query", "-W", "-f", "${source:Package}\n", *owners).split())
