@@ -3,14 +3,16 @@
 import contextlib
 import json
 import pathlib
+import signal
 import subprocess
 import time
 
+import procs
 from archive_case import PRIVATE, PUBLIC, as_user
 from base import main
 from coordinator_case import ClusterWithCoordinators
 from redis_archive import LoneServer, RecordingCluster, to_text, to_time
-from redis_archive_case import RecordingCase, needs_stream
+from redis_archive_case import HAS_STREAM, RecordingCase, needs_stream
 from redis_servers import encode
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "REDIS_BACKUP.md"
@@ -146,6 +148,52 @@ class Verbs(RecordingCase):
         c.wait("it sees a healthy cluster", lambda: c.health() == "ok", c.bound, 0.3)
         c.ask(*restore, "--yes", "--expiry", "shift")
         self.assertGreater(c.ready().call("PEXPIRETIME", "lease", db=1), deadline)
+
+
+class AbortedSnapshots(RecordingCase):
+    def begin_backup(self, members):
+        """At a replica, if there is one. The server takes 20 s for the snapshot."""
+        c = self.recording(members, parameters={"save": "", "rdb-key-save-delay": "100000"})
+        self.primary, self.source = c.primary(), (c.others(c.primary()) or c.members)[0]
+        self.add_keys()
+        c.common_digest()
+        self.forks = self.count_forks()
+        backup = self.enterContext(self.source.begin_archive("backup", output=subprocess.PIPE))
+        self.addCleanup(backup.kill)
+        c.wait("the server forks", lambda: self.count_forks() > self.forks, c.bound)
+        return c, backup
+
+    def add_keys(self):
+        self.primary.call("MSET", *(word for number in range(200) for word in (f"key{number}", number)))
+
+    def count_forks(self):
+        return int(self.source.info("stats")["total_forks"])
+
+    def test_after_flushall_it_begins_again(self):
+        c, backup = self.begin_backup(2)
+        self.primary.call("FLUSHALL")
+        self.primary.call("SET", "afterwards", 1)
+        out, errors = backup.communicate(timeout=c.bound)
+        self.assertEqual(backup.returncode, 0, errors)
+        self.assertIn("is complete", out)
+        self.assertEqual(len(c.objects("base/*")), 2)
+        self.assertEqual(c.digest_at(c.moment() if HAS_STREAM else None), self.primary.digest())
+
+    def test_a_client_that_always_flushes_is_named(self):
+        c, backup = self.begin_backup(1)
+        for attempt in range(1, 7):
+            c.wait(f"attempt {attempt} begins", lambda attempt=attempt: self.count_forks() == self.forks + attempt, c.bound)
+            self.primary.call("EVAL", "redis.call('FLUSHALL') for i = 1, 200 do redis.call('SET', i, i) end", 0)
+        self.assertIn("a client sent FLUSHALL during each of 6 attempts", backup.communicate(timeout=c.bound)[1])
+        self.assertGreater(backup.returncode, 0)
+        self.assertEqual(len(c.objects("base/*")), 1)
+
+    def test_a_fork_that_was_killed_is_not_repeated(self):
+        c, backup = self.begin_backup(1)
+        procs.send(procs.children(self.source.server_pid()), signal.SIGKILL)
+        self.assertIn("the server may lack memory for its fork", backup.communicate(timeout=c.bound)[1])
+        self.assertGreater(backup.returncode, 0)
+        self.assertEqual(self.count_forks(), self.forks + 1)
 
 
 @needs_stream

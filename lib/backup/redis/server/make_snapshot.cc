@@ -22,6 +22,7 @@ namespace {
 constexpr Duration kSourceTimeout = std::chrono::seconds(5);  // its agent may be about to create the user
 constexpr Duration kForkTimeout = std::chrono::hours(1);      // another save may have to end first
 constexpr Duration kSnapshotSilence = std::chrono::minutes(5);
+constexpr int kAttempts = 6;  // if FLUSHALL aborts each; the pauses between them add up to 15 s
 
 absl::Status AwaitSource(const Source& source, const std::string& archive, ReplicaLink* link) {
   const MonoTime deadline = BootClock().Now() + kSourceTimeout;
@@ -38,6 +39,12 @@ absl::Status AwaitSource(const Source& source, const std::string& archive, Repli
   }
 }
 
+absl::Status BrokeOff(const absl::Status& read) {
+  return absl::UnavailableError(absl::StrCat(
+      "the snapshot broke off (", read.message(),
+      "): the server may lack memory for its fork, or the storage stalled for longer than repl-timeout"));
+}
+
 // `header` is "$LENGTH", or "$EOF:MARK" if the server does not know the length and sends the mark again.
 absl::Status CopyPayload(absl::string_view header, ReplicaLink* link, const Sink& sink) {
   uint64_t left = UINT64_MAX;
@@ -47,10 +54,7 @@ absl::Status CopyPayload(absl::string_view header, ReplicaLink* link, const Sink
   std::string held;
   while (left > 0 && !(marked && held == header)) {
     const absl::StatusOr<absl::string_view> bytes = link->Read(left, BootClock().Now() + kSnapshotSilence);
-    if (!bytes.ok())
-      return absl::UnavailableError(absl::StrCat(
-          "the snapshot broke off (", bytes.status().message(),
-          "): the server may lack memory for its fork, or the storage stalled for longer than repl-timeout"));
+    if (!bytes.ok()) return BrokeOff(bytes.status());
     left -= bytes->size();
     absl::StrAppend(&held, *bytes);
     const size_t data = held.size() - (marked ? std::min(held.size(), header.size()) : 0);
@@ -62,10 +66,11 @@ absl::Status CopyPayload(absl::string_view header, ReplicaLink* link, const Sink
 
 absl::Status Copy(ReplicaLink* link, PartWriter* writer, Snapshot* snapshot) {
   constexpr size_t kHeadBytes = 4096;
-  MAINSTAY_ASSIGN_OR_RETURN(const std::string header, link->ReadLine(BootClock().Now() + kForkTimeout));
+  const absl::StatusOr<std::string> header = link->ReadLine(BootClock().Now() + kForkTimeout);
+  if (!header.ok()) return BrokeOff(header.status());
   std::string head;
   writer->Begin({.name = "dump"});
-  MAINSTAY_RETURN_IF_ERROR(CopyPayload(header, link, [&](absl::string_view bytes) {
+  MAINSTAY_RETURN_IF_ERROR(CopyPayload(*header, link, [&](absl::string_view bytes) {
     absl::StrAppend(&head, bytes.substr(0, kHeadBytes - head.size()));
     return writer->Data(bytes);
   }));
@@ -79,51 +84,84 @@ absl::Status Copy(ReplicaLink* link, PartWriter* writer, Snapshot* snapshot) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::StatusOr<Snapshot> MakeSnapshot(store::ObjectStore* store, const SnapshotOptions& options,
-                                      const ProgressCallback& on_progress) {
-  ReplicaLink link(nullptr);
+// Connects `link` to the first source that can give the snapshot.
+absl::StatusOr<Source> ChooseSource(const SnapshotOptions& options, ReplicaLink* link) {
   absl::Status status = absl::InvalidArgumentError("no server is named");
   for (const Source& source : options.sources) {
-    status = AwaitSource(source, options.archive, &link);
-    if (status.ok()) status = CheckCanLoad(options.server, {KindOf(link.info())});
-    if (status.ok()) break;
+    status = AwaitSource(source, options.archive, link);
+    if (status.ok()) status = CheckCanLoad(options.server, {KindOf(link->info())});
+    if (status.ok()) return source;
   }
-  MAINSTAY_RETURN_IF_ERROR(status);
+  return status;
+}
+
+absl::StatusOr<int64_t> CountFlushes(ReplicaLink* link) {
+  return link->CountCalls("flushall", BootClock().Now() + kSourceTimeout);
+}
+
+// False also if the server cannot be asked: the snapshot's own error then says more.
+bool WasFlushed(const Source& source, int64_t flushes_before) {
+  ReplicaLink link(nullptr);
+  return link.Connect(source, BootClock().Now() + kSourceTimeout).ok() &&
+         CountFlushes(&link).value_or(0) > flushes_before;
+}
+
+absl::StatusOr<Snapshot> StoreSnapshot(store::ObjectStore* store, const SnapshotOptions& options,
+                                       const ProgressCallback& on_progress, ReplicaLink* link) {
   Snapshot out{.id = NewId(UnixMillis()),
                .system_id = options.system_id,
                .started_ms = UnixMillis(),
-               .from_replica = link.info().replication->role == engine::redis::Role::kReplica,
-               .server = KindOf(link.info()),
+               .from_replica = link->info().replication->role == engine::redis::Role::kReplica,
+               .server = KindOf(link->info()),
                .keys = options.keys,
                .settings = DataSettings(options.settings)};
   const absl::Status described =
       store::GetText(
-          store, absl::StrCat(RootOf(options.cluster), link.info().replication->replid, "/", kArchiveJson),
+          store, absl::StrCat(RootOf(options.cluster), link->info().replication->replid, "/", kArchiveJson),
           kMaxInfo, kNoDeadlineOfItsOwn)
           .status();
   out.described = described.ok();  // an error of the storage shows when the parts are written
-  for (const engine::redis::DatabaseFacts& database : link.info().databases) {
+  for (const engine::redis::DatabaseFacts& database : link->info().databases) {
     out.counts.keys += database.keys;
     out.counts.expiring += database.expires;
     out.databases = std::max(out.databases, database.index + 1);
   }
-  MAINSTAY_ASSIGN_OR_RETURN(const auto position, link.AskForSnapshot(BootClock().Now() + kForkTimeout));
+  MAINSTAY_ASSIGN_OR_RETURN(const auto position, link->AskForSnapshot(BootClock().Now() + kForkTimeout));
   std::tie(out.archive, out.offset) = position;
   out.time_ms = UnixMillis() + 1;  // rounded up
 
   const std::string folder = RootOf(options.cluster) + out.Folder();
   PartWriter writer(store, folder, SnapshotPartName, {.recipients = options.recipients, .parallel = true},
                     on_progress);
-  status = Copy(&link, &writer, &out);
-  link.Close();
+  absl::Status status = Copy(link, &writer, &out);
+  link->Close();
   if (status.ok()) status = CheckParts(store, folder, SnapshotPartName, writer.streams());
   if (status.ok())
     status = store->PutNew(folder + "done.json", store::Content::OfText(ToJson(out)), kNoDeadlineOfItsOwn);
   if (status.ok()) return out;
   DeleteSnapshot(store, folder).IgnoreError();  // or else it expires
   return status;
+}
+
+}  // namespace
+
+// FLUSHALL kills the server's fork (flushAllDataAndResetRDB in db.c), also on a replica. No other failure is
+// retried here, since a fork that lacks memory endangers the server.
+absl::StatusOr<Snapshot> MakeSnapshot(store::ObjectStore* store, const SnapshotOptions& options,
+                                      const ProgressCallback& on_progress) {
+  Backoff backoff(std::chrono::milliseconds(500), std::chrono::seconds(8));
+  for (int attempt = 1;; ++attempt) {
+    ReplicaLink link(nullptr);
+    MAINSTAY_ASSIGN_OR_RETURN(const Source source, ChooseSource(options, &link));
+    MAINSTAY_ASSIGN_OR_RETURN(const int64_t flushes, CountFlushes(&link));
+    absl::StatusOr<Snapshot> snapshot = StoreSnapshot(store, options, on_progress, &link);
+    if (!absl::IsUnavailable(snapshot.status()) || !WasFlushed(source, flushes)) return snapshot;
+    if (attempt == kAttempts)
+      return absl::UnavailableError(absl::StrCat(
+          "a client sent FLUSHALL during each of ", kAttempts,
+          " attempts, and the server then aborts a snapshot. Let the client use FLUSHDB, or back up later"));
+    std::this_thread::sleep_for(backoff.NextDelay());
+  }
 }
 
 }  // namespace mainstay::backup::redis

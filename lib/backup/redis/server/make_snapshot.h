@@ -1,5 +1,5 @@
 // Stores a snapshot as the server sends it to a replica; it touches no disk on the way. If the storage stalls,
-// the server gives up after its repl-timeout.
+// the server gives up after its repl-timeout. A snapshot that FLUSHALL has aborted is begun again.
 //
 // Errors: those of the server and the storage.
 #ifndef MAINSTAY_LIB_BACKUP_REDIS_SERVER_MAKE_SNAPSHOT_H_

@@ -52,6 +52,20 @@ absl::Status ReplicaLink::Connect(const Source& source, MonoTime deadline) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<int64_t> ReplicaLink::CountCalls(absl::string_view command, MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Reply reply,
+                            connection_.Call({"INFO", "commandstats"}, deadline));
+  const std::string key = absl::StrCat("cmdstat_", command);
+  absl::string_view text = "0";  // INFO leaves out a command that nobody has called
+  MAINSTAY_RETURN_IF_ERROR(
+      engine::redis::ForEachInfoLine(reply.text, [&](const engine::redis::InfoLine& line) {
+        if (line.key == key) text = engine::redis::InfoField(line.value, "calls").value_or("");
+      }));
+  int64_t calls = 0;
+  if (!absl::SimpleAtoi(text, &calls)) return absl::InternalError(absl::StrCat("INFO has no count in ", key));
+  return calls;
+}
+
 absl::StatusOr<std::string> ReplicaLink::Psync(const std::string& replid, const std::string& offset,
                                                MonoTime deadline) {
   engine::redis::Command hello = {"REPLCONF", "ip-address", engine::redis::kBackupUser, "capa", "eof",

@@ -40,6 +40,7 @@ class ReplicaLink {
   // The server is only asked for its state so far. A promotion ends the connection (promote.cc).
   absl::Status Connect(const Source& source, MonoTime deadline);
   const engine::redis::Info& info() const { return info_; }
+  absl::StatusOr<int64_t> CountCalls(absl::string_view command, MonoTime deadline);  // in lower case
   void Close() { connection_.Close(); }
 
   // Then one of these two. `offset` must be in the server's backlog.
