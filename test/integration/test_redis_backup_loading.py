@@ -82,11 +82,16 @@ class Commands(RecordingCase):
         module = search_module() or self.skipTest("Debian's redis-redisearch cannot be fetched")
         self.all_are_restored(self.recording(2, parameters={"loadmodule": f"{module} NOGC"}), module)
 
-    def stopped_with_vectors(self, **parameters):
+    def stopped_with_vectors(self, with_threads=True, **parameters):
         """The cluster, its member, and what that said about the threads."""
         c = self.recording(1, parameters={"appendonly": "yes", **parameters})
         primary = c.primary()
-        threads = primary.call(*VECTOR_THREADS) or self.skipTest("this server has no vector sets")
+        primary.call(*VECTOR_THREADS) or self.skipTest("this server has no vector sets")
+        if with_threads:
+            primary.parameters[VECTOR_THREADS[-1]] = "no"
+            c.reload({})
+            c.wait("the configured value is in force", lambda: primary.call(*VECTOR_THREADS)[1] == "no", c.bound)
+        threads = primary.call(*VECTOR_THREADS)
         for number in range(20):
             primary.call("VADD", "vectors", "VALUES", 2, 0.1, number, f"element{number}", "CAS")
         primary.stop()
@@ -99,6 +104,33 @@ class Commands(RecordingCase):
     def test_a_vector_that_a_thread_added_outlasts_a_restart(self):
         c, _, threads = self.stopped_with_vectors()
         self.has_vectors(c.start(), threads)
+
+    def with_attribute(self, primary, key):
+        """Redis until 8.8 does not count this attribute if a thread adds it, and then saves none of the set."""
+        primary.call("VADD", key, "VALUES", 2, 0.1, 0.9, "first")
+        primary.call("VADD", key, "VALUES", 2, 0.7, 0.2, "second", "CAS", "SETATTR", '{"year":1999}')
+
+    def test_attributes_are_in_snapshots_and_in_copies(self):
+        c = self.recording(2, parameters={"appendonly": "yes"})
+        primary = c.primary()
+        primary.call(*VECTOR_THREADS) or self.skipTest("this server has no vector sets")
+        self.with_attribute(primary, "vectors")
+        had = primary.digest()
+        primary.archive("backup")
+        self.assertEqual(c.digest_at(c.moment()), had)
+        (replica,) = c.others(primary)
+        replica.stop()
+        replica.wipe()
+        replica.start()
+        c.ready()
+        self.assertEqual(replica.call("VGETATTR", "vectors", "second"), '{"year":1999}')
+        self.assertNotIn("CONFIG SET", primary.ctl("status").stdout)
+
+    def test_attributes_are_kept_after_a_replay_too(self):
+        c, primary, _ = self.stopped_with_vectors(with_threads=False)
+        self.with_attribute(c.start().ready(), "later")
+        primary.archive("backup")
+        self.assertEqual(c.digest_at(c.moment()), primary.digest())
 
     def test_also_if_the_first_start_fails_and_the_last_server_is_unknown(self):
         c, primary, threads = self.stopped_with_vectors()

@@ -142,13 +142,24 @@ absl::Status ServerSettings::EndReplay(MonoTime deadline) {
     return absl::UnavailableError("the server still loads its data; the settings take effect after that");
   const Parameters configured = guard_.Active().parameters;
   const auto wanted = configured.find(kNoVectorThreads);
+  const std::string preset = MayLoseVectorAttributes(server_.version()) ? "yes" : "no";
   MAINSTAY_RETURN_IF_ERROR(
-      SetParameter(kNoVectorThreads, wanted == configured.end() ? "no" : wanted->second, deadline));
+      SetParameter(kNoVectorThreads, wanted == configured.end() ? preset : wanted->second, deadline));
   // The next review tries again, so a full volume need not keep the server closed.
   if (const absl::Status written = WriteIfChanged(ConfPath(options_), *conf); !written.ok())
     Log(LogLevel::kWarn, "redis", "redis.conf could not be written: check the data volume",
         {{"error", written}});
   return absl::OkStatus();
+}
+
+// Without threads, VADD ignores CAS. This is no line of redis.conf, because a server without vector sets would
+// not start. A value that was removed from the configuration stays until the next start, like any other.
+absl::Status ServerSettings::PresetVectorThreads(MonoTime deadline) {
+  const bool configured =
+      guard_.Active().parameters.contains(kNoVectorThreads) || in_force_->contains(kNoVectorThreads);
+  if (configured || !drift_.Knows(kNoVectorThreads) || !MayLoseVectorAttributes(server_.version()))
+    return absl::OkStatus();
+  return SetParameter(kNoVectorThreads, "yes", deadline);
 }
 
 absl::Status ServerSettings::SetParameter(const std::string& name, const std::string& value,
@@ -215,6 +226,7 @@ absl::Status ServerSettings::Apply(MonoTime deadline) {
       }
     }
   }
+  MAINSTAY_RETURN_IF_ERROR(PresetVectorThreads(deadline));
   const Settings next = guard_.Active();
   std::set<std::string> waiting;
   for (const auto& [name, value] : next.parameters)

@@ -64,6 +64,7 @@ class ServerSettings {
   absl::StatusOr<bool> RefuseIfUnknown(const std::string& name, MonoTime deadline);
   absl::Status SetParameter(const std::string& name, const std::string& value, MonoTime deadline);
   absl::Status SetBuffers(MonoTime deadline);
+  absl::Status PresetVectorThreads(MonoTime deadline);
   void NoteMaxmemory(const MemoryBudget& budget, const Info& info, MonoTime deadline);
 
   const Options& options_;

@@ -45,6 +45,13 @@ TEST(Versions, OldOnesCutTheirReplicas) {
     EXPECT_FALSE(CutsItsReplicas(later)) << later.ToString();
 }
 
+TEST(Versions, VectorAttributesAreSafeFromRedis810On) {
+  for (const ServerVersion& old : {Redis("8.2.0"), Redis("8.8.6"), ServerVersion()})
+    EXPECT_TRUE(MayLoseVectorAttributes(old)) << old.ToString();
+  for (const ServerVersion& later : {Redis("8.10.0"), Redis("8.12.2"), Redis("9.0.0")})
+    EXPECT_FALSE(MayLoseVectorAttributes(later)) << later.ToString();
+}
+
 TEST(Versions, WhatIsNotKnownIsLeftToTheServer) {
   EXPECT_TRUE(CanRead({}, {false, 14, Redis("8.8.0")}));
   EXPECT_TRUE(CanRead(Redis("7.0.15"), {}));

@@ -34,6 +34,8 @@ bool CutsItsReplicas(const ServerVersion& server) { return server.major != 0 && 
 
 bool HasProtectedMode(const ServerVersion& server) { return server.major == 0 || server.major >= 7; }
 
+bool MayLoseVectorAttributes(const ServerVersion& server) { return !AtLeast(server, 8, 10); }
+
 bool CanRead(const ServerVersion& server, const SavedBy& saved) {
   if (server.major == 0 || saved.format == 0) return true;  // unknown: let the server try
   if (saved.valkey_format) return server.valkey && server.major >= 9;

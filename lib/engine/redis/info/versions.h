@@ -31,6 +31,10 @@ bool CutsItsReplicas(const ServerVersion& server);
 // `bind` is set (acceptCommonHandler in networking.c), and Mainstay always sets it.
 bool HasProtectedMode(const ServerVersion& server);
 
+// Until 8.8, VADD with CAS does not count the attribute that it sets, and a snapshot omits all attributes of a
+// vector set whose count is 0 (redis/redis#15270). Also true if the version is not known.
+bool MayLoseVectorAttributes(const ServerVersion& server);
+
 // The header of an RDB file: its format, and the server that wrote it.
 struct SavedBy {
   bool valkey_format = false;  // "VALKEY080" of Valkey 9; "REDIS0011" otherwise
