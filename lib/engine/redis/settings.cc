@@ -137,7 +137,7 @@ bool ServerSettings::ConfIsForReplay() const { return ConfWithoutReplay(options_
 absl::Status ServerSettings::EndReplay(MonoTime deadline) {
   const std::optional<std::string> conf = ConfWithoutReplay(options_);
   if (!conf.has_value()) return absl::OkStatus();
-  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline, "persistence"));
+  MAINSTAY_ASSIGN_OR_RETURN(const Info info, server_.FetchInfo(deadline));  // with the version
   if (info.persistence.value_or(PersistenceFacts{}).loading)
     return absl::UnavailableError("the server still loads its data; the settings take effect after that");
   const Parameters configured = guard_.Active().parameters;
@@ -157,8 +157,10 @@ absl::Status ServerSettings::EndReplay(MonoTime deadline) {
 absl::Status ServerSettings::PresetVectorThreads(MonoTime deadline) {
   const bool configured =
       guard_.Active().parameters.contains(kNoVectorThreads) || in_force_->contains(kNoVectorThreads);
-  if (configured || !drift_.Knows(kNoVectorThreads) || !MayLoseVectorAttributes(server_.version()))
-    return absl::OkStatus();
+  if (configured || !drift_.Knows(kNoVectorThreads)) return absl::OkStatus();
+  // An agent that has adopted a running server does not know its version yet.
+  MAINSTAY_RETURN_IF_ERROR(server_.FetchInfo(deadline, "server").status());
+  if (!MayLoseVectorAttributes(server_.version())) return absl::OkStatus();
   return SetParameter(kNoVectorThreads, "yes", deadline);
 }
 
