@@ -24,6 +24,7 @@ KINDS = {
     "stream": "XADD K 1 f a; XADD K 2 f b; XADD K 3 f c; XGROUP CREATE K g 0; XREADGROUP GROUP g ann COUNT 2 STREAMS K >",
     "index": "FT.CREATE K SCHEMA title TEXT; FT.ADD K K:doc 1 FIELDS title hello; FT.SYNADD K hello hi", "words": "FT.SUGADD K one 1; FT.SUGADD K two 1",
     "page": "HSET K title world", "library": "FUNCTION LOAD REPLACE CODE",
+    "tags": f"SADD K a b; SEXPIRE K {LIFE} MEMBERS 1 a", "fieldset": "HIMPORT PREPARE K a b", "blessed": "SET K text; BLESS SET K NO-EVICT",
 }
 USES = """
 APPEND $string more; BITFIELD $string INCRBY u8 0 1; BITOP XOR $new $string $number; ?BITOP ONE $new $string $number; SETBIT $string 99 1
@@ -36,23 +37,28 @@ DEL $string $list; UNLINK $set; RENAME $session $new; RENAMENX $hash $new; COPY 
 EXPIRE $string LIFE; EXPIRE $string -1; PEXPIRE $string LIFE000; EXPIREAT $string LATER; PEXPIREAT $string LATER000; PERSIST $session
 RESTORE $new LIFE000 VALUE; RESTORE $string LATER000 VALUE REPLACE ABSTTL; RESTORE-ASKING $new 0 VALUE; MIGRATE 127.0.0.1 PORT $string 0 30000 REPLACE
 SORT $list STORE $new; SORT $set BY nosort STORE $new; =SWAPDB 4 6; FLUSHDB; FLUSHDB ASYNC; FLUSHALL; FLUSHALL ASYNC
+BLESS SET $string NO-EVICT; BLESS CLEAR $blessed NO-EVICT
 !TRIMSLOTS RANGES 1 0 0; !CLUSTER FLUSHSLOT 0
 
 LPUSH $list a; LPUSHX $list a; RPUSH $list a; RPUSHX $list a; LINSERT $list BEFORE 2 a; LSET $list 0 a; LREM $list 0 1; LTRIM $list 1 2
 LPOP $list 2; RPOP $list; LMPOP 1 $list LEFT COUNT 2; LMOVE $list $new LEFT RIGHT; RPOPLPUSH $list $new
 BLPOP $list 1; BRPOP $list 1; BLMPOP 1 1 $list RIGHT COUNT 2; BLMOVE $list $new LEFT RIGHT 1; BRPOPLPUSH $list $new 1
+LMOVEM $list $new LEFT RIGHT COUNT 2 OBO; BLMOVEM $list $new LEFT RIGHT 1 COUNT 2 BULK
 
 SADD $set d; SREM $set a; SPOP $set; SPOP $set 2; SPOP $set 9; SMOVE $set $new a
 SDIFFSTORE $new $set $set2; SINTERSTORE $new $set $set2; SUNIONSTORE $new $set $set2
+SADDEX $set EX LIFE MEMBERS 1 d; SEXPIRE $set LIFE MEMBERS 2 a b; SEXPIRE $set 0 MEMBERS 1 a; SPEXPIRE $tags 9LIFE000 GT MEMBERS 2 a b
+SEXPIREAT $set LATER NX MEMBERS 1 a; SPEXPIREAT $tags LATER000 XX MEMBERS 1 a; SPERSIST $tags MEMBERS 1 a
 
 ZADD $zset 0.1 d; ZADD $zset GT INCR 0.1 a; ZINCRBY $zset 0.1 a; ZREM $zset a; ZPOPMAX $zset; ZPOPMIN $zset 2; ZMPOP 1 $zset MIN COUNT 2
 BZPOPMAX $zset 1; BZPOPMIN $zset 1; BZMPOP 1 1 $zset MAX; ZREMRANGEBYLEX $zset - +; ZREMRANGEBYRANK $zset 0 1; ZREMRANGEBYSCORE $zset 1 2
 ZDIFFSTORE $new 2 $zset $zset2; ZINTERSTORE $new 2 $zset $set; ZUNIONSTORE $new 2 $zset $zset2 WEIGHTS 0.1 2; ZRANGESTORE $new $zset 0 1
+ZMOVE $zset $new MIN COUNT 2; BZMOVE $zset $new MAX 1; ZMOVEMEMBER $zset $new MEMBERS 1 a
 
 HSET $hash c 3; HMSET $hash c 3; HSETNX $hash c 3; HDEL $hash a; HINCRBY $hash a 2; HINCRBYFLOAT $hash a 0.1; HGETDEL $cart FIELDS 1 a
 HEXPIRE $hash LIFE FIELDS 2 a b; HEXPIRE $hash 0 FIELDS 1 a; HPEXPIRE $cart 9LIFE000 GT FIELDS 2 a b; HEXPIREAT $hash LATER NX FIELDS 1 a
 HPEXPIREAT $cart LATER000 XX FIELDS 1 a; HPERSIST $cart FIELDS 1 a; HGETEX $hash EX LIFE FIELDS 1 a; HGETEX $cart PERSIST FIELDS 1 a
-HSETEX $hash EX LIFE FIELDS 1 c 3; HSETEX $cart FXX KEEPTTL FIELDS 1 a 3
+HSETEX $hash EX LIFE FIELDS 1 c 3; HSETEX $cart FXX KEEPTTL FIELDS 1 a 3; HIMPORT SET $new $fieldset 1 2
 
 PFADD $hll b; PFMERGE $new $hll $hll2; =PFCOUNT $hll; PFDEBUG TODENSE $hll
 GEOADD $geo 14 38 c; GEORADIUS $geo 15 37 200 km STORE $new; GEORADIUSBYMEMBER $geo a 200 km STOREDIST $new

@@ -24,10 +24,14 @@ local function deadline(key)
   return type(at) == 'number' and string.format('%.0f', at) or tostring(redis.call('PTTL', key) > 0)  -- Redis 6.2
 end
 local function sorted(list) table.sort(list) return list end
+local since_8_12 = (redis.REDIS_VERSION_NUM or 0) >= 0x080c00
 local read = {
   string = function(key) return redis.sha1hex(redis.call('GET', key)) end,
   list = function(key) return redis.call('LRANGE', key, 0, -1) end,
-  set = function(key) return sorted(redis.call('SMEMBERS', key)) end,
+  set = function(key)
+    local members = sorted(redis.call('SMEMBERS', key))
+    return {members, since_8_12 and redis.call('SPEXPIRETIME', key, 'MEMBERS', #members, unpack(members))}
+  end,
   zset = function(key) return redis.call('ZRANGE', key, 0, -1, 'WITHSCORES') end,
   hash = function(key)
     local out = {}
@@ -68,7 +72,8 @@ for db = 0, 15 do
   for _, key in ipairs(redis.call('KEYS', '*')) do
     if key ~= 'mainstay:probe' then
       local kind = redis.call('TYPE', key).ok
-      lines[#lines + 1] = table.concat({db, key, kind, redis.sha1hex(cjson.encode((read[kind] or dumped)(key))):sub(1, 12), deadline(key)}, ' ')
+      local value = {(read[kind] or dumped)(key), since_8_12 and redis.call('BLESS', 'GET', key)}
+      lines[#lines + 1] = table.concat({db, key, kind, redis.sha1hex(cjson.encode(value)):sub(1, 12), deadline(key)}, ' ')
     end
   end
 end

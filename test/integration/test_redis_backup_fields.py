@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Hash fields that are past due when they are restored, which Redis' loader mishandles. lib/backup/redis/lifetimes.h."""
+"""Hash fields that are past due when they are restored, which Redis' loader mishandles, and set members. lib/backup/redis/lifetimes.h."""
 import contextlib
 import time
 
@@ -60,6 +60,29 @@ class Fields(RecordingCase):
         shift = now[one][1] - then[one][1]
         self.assertGreater(shift, (due - when) * 1000 - 1)
         self.assertEqual(now, {name: (value, at + shift if at > 0 else at) for name, (value, at) in then.items()})
+
+    def test_set_members_are_shifted_too(self):
+        c = self.recording(1)
+        primary = c.primary()
+        if primary.call("COMMAND", "INFO", "SPEXPIRETIME") == [None]:
+            self.skipTest("this server's set members have no lifetimes")
+        sets = {f"{where}:{size}": range(size) for where in ("snapshot", "stream") for size in (3, 1500)}  # a listpack, then a table
+
+        def times():
+            return {(key, member): at for key, members in sets.items()
+                    for member, at in zip(members, c.ready().call("SPEXPIRETIME", key, "MEMBERS", len(members), *members), strict=True)}
+        for key, members in sets.items():
+            if key == "stream:3":
+                primary.archive("backup")
+            primary.call("SADD", key, *members)
+            primary.call("SEXPIRE", key, LIFE, "MEMBERS", len(members) - 1, *members[1:])
+        due, then, when = time.time() + LIFE, times(), c.moment()
+        c.wait("their time is over", lambda: time.time() > due, 2 * LIFE)
+        c.restore_in_place(when, "--expiry", "shift")
+        now, one = times(), ("stream:3", 1)
+        shift = now[one] - then[one]
+        self.assertGreater(shift, (due - when) * 1000 - 1)
+        self.assertEqual(now, {name: at + shift if at > 0 else at for name, at in then.items()})
 
 
 if __name__ == "__main__":

@@ -9,8 +9,9 @@
 namespace mainstay::backup::redis {
 namespace {
 
-// Only DUMP tells when a field of Redis was due. These read its two forms with lifetimes (rdbSaveObject in
-// rdb.c, listpack.c), and call `each(field, time)`. Lua is too slow to decompress them, so compression is off.
+// Only DUMP tells when a field or a set member of Redis was due. These read the two forms with lifetimes that
+// each has (rdbSaveObject in rdb.c, listpack.c), and call `each(name, time)`. Lua is too slow to decompress
+// them, so compression is off.
 constexpr char kReadFields[] = R"(
 local data, at
 local function take(format)
@@ -65,6 +66,22 @@ local function ask(key, names, each)
     end
   end
 end
+local function read_table(first, has_values, each)
+  for _ = 1, length() do
+    local after = length()
+    local name = text()
+    if has_values then text() end
+    if after > 0 then each(name, first + after - 1) end
+  end
+end
+local function read_listpack(has_values, each)
+  data, at = text(), 7
+  while string.byte(data, at) ~= 255 do
+    local name = entry()
+    if has_values then entry() end
+    each(name, tonumber(entry()))
+  end
+end
 local function fields(key, each)
   data, at = redis.call('DUMP', key), 1
   local form = take('B')
@@ -76,19 +93,17 @@ local function fields(key, each)
   if first > (redis.call('TIME')[1] + 60) * 1000 and #names == redis.call('HLEN', key) then
     ask(key, names, each)
   elseif form == 24 then
-    for _ = 1, length() do
-      local after = length()
-      local field = text()
-      text()
-      if after > 0 then each(field, first + after - 1) end
-    end
+    read_table(first, true, each)
   else
-    data, at = text(), 7
-    while string.byte(data, at) ~= 255 do
-      local field, _, time = entry(), entry(), entry()
-      each(field, tonumber(time))
-    end
+    read_listpack(true, each)
   end
+end
+local function members(key, each)
+  data, at = redis.call('DUMP', key), 1
+  local form = take('B')
+  if form ~= 34 and form ~= 35 then return end
+  local first = take('<I8')
+  if form == 35 then read_table(first, false, each) else read_listpack(false, each) end
 end
 )";
 
@@ -107,20 +122,22 @@ local function move_key(key)
   local time = redis.call('PEXPIRETIME', key)
   if time > 0 and time < limit then redis.call('PEXPIREAT', key, decimal(time + keys_by)) end
 end
-local function move_fields(key)
+local function move_parts(key, parts, command, keyword, delayed_by)
   local names, due = {}, 0  -- neighbours with one time take one call
   local function flush()
-    if names[1] then redis.call('HPEXPIREAT', key, decimal(due + fields_by), 'FIELDS', #names, unpack(names)) end
+    if names[1] then redis.call(command, key, decimal(due + fields_by), keyword, #names, unpack(names)) end
     names = {}
   end
-  fields(key, function(field, time)
-    if time > delay then time = time - delay end
+  parts(key, function(name, time)
+    if time > delayed_by then time = time - delayed_by end
     if time <= 0 or time >= limit then return end
     if time ~= due or #names == 1000 then flush() end
-    names[#names + 1], due = field, time
+    names[#names + 1], due = name, time
   end)
   flush()
 end
+local function move_fields(key) move_parts(key, fields, 'HPEXPIREAT', 'FIELDS', delay) end
+local function move_members(key) move_parts(key, members, 'SPEXPIREAT', 'MEMBERS', 0) end
 if KEYS[1] then
   if redis.call('TYPE', KEYS[1]).ok == 'hash' then move_fields(KEYS[1]) end
   return
@@ -129,6 +146,10 @@ for db, counts in string.gmatch(redis.call('INFO', 'keyspace'), 'db(%d+):(%S+)')
   redis.call('SELECT', db)
   if keys_by > 0 and string.find(counts, 'expires=[1-9]') then scan(move_key) end
   if string.find(counts, 'subexpiry=[1-9]') or string.find(counts, 'volatile_items=[1-9]') then scan(move_fields, 'TYPE', 'hash') end
+  -- Set members have lifetimes from Redis 8.12 on. Its loader handles them right, so they need no delay.
+  if keys_by > 0 and redis.REDIS_VERSION_NUM >= 0x080c00 and string.find(counts, 'subexpiry=[1-9]') then
+    scan(move_members, 'TYPE', 'set')
+  end
 end
 )";
 

@@ -23,8 +23,8 @@ bool NeedsFieldDelay(const ServerKind& writer);
 std::string DelayFields();
 // For a key that RESTORE has written after DelayFields.
 std::string DelayFieldsOf(const std::string& key);
-// Ends the delay, if `delayed`, and adds `shift_ms` to the lifetimes of all keys and fields. These
-// commands turn rdbcompression off; this leaves it as `compression` says.
+// Ends the delay, if `delayed`, and adds `shift_ms` to the lifetimes of all keys, fields and set members.
+// These commands turn rdbcompression off; this leaves it as `compression` says.
 std::string SettleLifetimes(bool delayed, int64_t shift_ms, bool compression);
 
 }  // namespace mainstay::backup::redis
