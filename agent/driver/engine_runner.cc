@@ -45,6 +45,7 @@ void EngineRunner::Stop() {
   loop_->Cancel(pulse_late_);
   next_op_.reset();
   tasks_.clear();
+  postponed_.clear();
   Supersede();
 }
 
@@ -112,7 +113,7 @@ void EngineRunner::BoundWait(const election::EngineRequest& op) {
 
 void EngineRunner::AddTask(EngineTask task, const std::string& prepared_by, MonoTime deadline,
                            std::function<void(absl::Status)> done) {
-  if (tasks_.size() >= kMaxTasks) {
+  if (tasks_.size() + postponed_.size() >= kMaxTasks) {
     done(absl::ResourceExhaustedError("too many requests are queued for this database: try again later"));
     return;
   }
@@ -121,6 +122,7 @@ void EngineRunner::AddTask(EngineTask task, const std::string& prepared_by, Mono
   job.task = task;
   job.prepared_by = prepared_by;
   job.deadline = deadline;
+  if (task == EngineTask::kReload) job.retry_until = std::min(deadline, loop_->Now() + kReloadWait);
   job.task_done = std::move(done);
   tasks_.push_back(std::move(job));
   Dispatch();
@@ -260,22 +262,45 @@ void EngineRunner::Finished(uint64_t serial, Outcome outcome) {
         {{"after", loop_->Now() - job.began}});
   }
   switch (job.kind) {
-    case Kind::kProbe:
-      if (!job.superseded && !job.answered) FinishedProbe(job, std::move(outcome.report));
+    case Kind::kProbe: {
+      const bool counts = !job.superseded && !job.answered;
+      const bool healthy = counts && outcome.report.verdict == election::Verdict::kOk;
+      if (counts) FinishedProbe(job, std::move(outcome.report));
+      ResumePostponed(healthy);
       break;
+    }
     case Kind::kOp:
       if (!job.superseded && !job.answered) FinishedOp(job, std::move(outcome.done));
       if (job.op.op == EngineOp::kFreeze && loop_->Now() >= job.deadline) storage_->Suspect();
       probe_due_ = !stopped_;
       break;
     case Kind::kTask:
-      if (job.task_done) job.task_done(outcome.status);
-      if (job.task == EngineTask::kRestart) restarted_at_ = loop_->Now();
-      tracker_.Reset();
-      probe_due_ = !stopped_;
+      FinishedTask(std::move(job), std::move(outcome.status));
       break;
   }
   Dispatch();
+}
+
+void EngineRunner::FinishedTask(Job job, absl::Status status) {
+  const EngineTask task = job.task;
+  if (job.task_done && absl::IsUnavailable(status) && loop_->Now() < job.retry_until) {
+    job.failure = std::move(status);
+    postponed_.push_back(std::move(job));
+  } else if (job.task_done) {
+    job.task_done(status);
+  }
+  if (task == EngineTask::kRestart) restarted_at_ = loop_->Now();
+  tracker_.Reset();
+  probe_due_ = !stopped_;
+}
+
+void EngineRunner::ResumePostponed(bool healthy) {
+  for (Job& job : std::exchange(postponed_, {})) {
+    if (loop_->Now() >= job.retry_until)
+      job.task_done(job.failure);
+    else
+      (healthy ? tasks_ : postponed_).push_back(std::move(job));
+  }
 }
 
 void EngineRunner::FinishedOp(const Job& job, EngineDone done) {

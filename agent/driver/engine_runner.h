@@ -3,6 +3,8 @@
 //
 // - An operation of the core cancels the running job, whose result is discarded. Only a routine one, such as a
 //   retry, waits for an administrator's task.
+// - A reload that finds the database unavailable is tried again if a probe finds it healthy within
+//   kReloadWait. The engine cannot wait itself, because no probe would run and the lease would lapse.
 // - Kill does not queue: if the worker is busy or hung, the request goes directly to the shim.
 // - A probe runs every `probe_interval`, after each operation, and on ProbeNow.
 // - Each kind of operation has a deadline, extended while it makes progress (Engine::Progress). A freeze
@@ -102,6 +104,7 @@ class EngineRunner {
   bool hangs() const { return stuck_ && !MayWaitForDisk(); }  // stuck, and a slow disk is no excuse
   const election::DbReport& last() const { return last_; }
   static constexpr size_t kMaxTasks = 4;
+  static constexpr Duration kReloadWait = std::chrono::seconds(5);
 
  private:
   enum class Kind : uint8_t { kProbe, kOp, kTask };
@@ -115,6 +118,8 @@ class EngineRunner {
     std::function<void(absl::Status)> task_done;
     MonoTime began;
     MonoTime deadline;
+    MonoTime retry_until;     // of kReload
+    absl::Status failure;     // of its last attempt
     uint64_t progress = 0;    // Engine::Progress at the last check
     bool superseded = false;  // cancelled; its result is discarded
     bool answered = false;
@@ -132,6 +137,8 @@ class EngineRunner {
   void Finished(uint64_t serial, Outcome outcome);
   void FinishedProbe(const Job& job, election::DbReport report);
   void FinishedOp(const Job& job, election::EngineDone done);
+  void FinishedTask(Job job, absl::Status status);
+  void ResumePostponed(bool healthy);
   void WatchOverdue(const Job& job, Duration bound);
   void Overdue(uint64_t serial, Duration bound);
   void AddTask(EngineTask task, const std::string& prepared_by, MonoTime deadline,
@@ -165,6 +172,7 @@ class EngineRunner {
   std::optional<Job> current_;
   std::optional<Job> next_op_;
   std::deque<Job> tasks_;
+  std::deque<Job> postponed_;  // reloads that wait for a probe
   election::EngineRequest last_follow_;
   uint64_t serial_ = 0;
   bool stopped_ = true;

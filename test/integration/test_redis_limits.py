@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+import threading
 import time
 
 import procs
@@ -50,6 +51,19 @@ class Busy(Limits):
             p.kill_server()
             leave(session)
         self.c.wait_primary(BOUND, other_than=p).ask("FLUSHALL")
+
+    def test_a_reload_waits_for_a_short_pause(self):
+        p = self.c.primary()
+        pid = p.server_pid()
+        os.kill(pid, signal.SIGSTOP)
+        resume = threading.Timer(1.5, os.kill, (pid, signal.SIGCONT))
+        resume.start()
+        try:
+            self.assertIn("configuration read again", p.ctl("reload", p.name).stdout)
+        finally:
+            resume.join()
+        self.same(p, 1)
+        self.assertEqual(p.server_pid(), pid)
 
     def test_no_connection_is_left(self):
         p, held = self.c.primary(), []

@@ -122,6 +122,48 @@ absl::Status ReinitBeside(const election::EngineRequest& op) {
   return outcome;
 }
 
+class Pausing : public Replaying {
+ public:
+  election::DbReport Probe(MonoTime) override {
+    election::DbReport report;
+    report.state = election::DbState::kRunning;
+    report.verdict = paused ? election::Verdict::kSaturated : election::Verdict::kOk;
+    return report;
+  }
+  absl::Status Reload(MonoTime) override {
+    ++reloads;
+    return paused ? absl::UnavailableError("it does not answer") : absl::OkStatus();
+  }
+  bool paused = true;
+  int reloads = 0;
+};
+
+TEST(EngineRunner, AReloadWaitsForAShortPauseOfTheDatabase) {
+  for (const Duration pause : {seconds(2), seconds(20)}) {
+    SimLoop loop;
+    SimWorker worker(&loop);
+    Pausing engine;
+    NoFence fence;
+    Watches watches{&loop};
+    EngineRunner runner({&loop, &worker, &watches.pulses, &engine, &fence, &watches.storage}, {},
+                        {.report = [](election::DbReport) {},
+                         .done = [](election::EngineDone, Duration) {},
+                         .probed = nullptr});
+    runner.Start();
+    std::vector<absl::Status> answers;
+    runner.DoTask(EngineTask::kReload, loop.Now() + seconds(60),
+                  [&](const absl::Status& status) { answers.push_back(status); });
+    loop.RunFor(pause);
+    const bool is_short = pause < EngineRunner::kReloadWait;
+    EXPECT_EQ(answers.size(), is_short ? 0U : 1U);
+    engine.paused = false;
+    loop.RunFor(seconds(10));
+    EXPECT_EQ(answers,
+              std::vector{is_short ? absl::OkStatus() : absl::UnavailableError("it does not answer")});
+    EXPECT_EQ(engine.reloads, is_short ? 2 : 1);
+  }
+}
+
 TEST(EngineRunner, ARoutineOperationWaitsForAnAdministratorsTask) {
   using enum election::EngineOp;
   for (const auto kind : {kFollow, kRemember, kFollowSource, kAskSource})
