@@ -11,15 +11,14 @@ import origin
 
 TEXT_FILE, JSON_FILE = os.path.join(ROOT, "docs", "RELIABILITY.md"), os.path.join(ROOT, "docs", "torture.json")
 BEGIN, END = "<!-- torture: begin (written by ./dev torture --write-docs) -->", "<!-- torture: end -->"
-UNKNOWN = "not recorded"
 commit_of = origin.commit_of
 
 
 def row_of_lives(e):
     upgraded = f"{e['upgraded']:,} by `{e['released']}`" if e["upgraded"] else "0"
-    failed, repeated = (len(e[key]) if key in e else UNKNOWN for key in ("failed", "repeated"))
+    failed, repeated = len(e["failed"]), len(e["repeated"])
     return (f"| `{e['command']}` | {e['version']} | {e['lives']:,} | {upgraded} | {e['steps']:,} | {e['restores']:,} | {failed} | {repeated} | "
-            f"{e.get('measured', UNKNOWN)} | {', '.join(f'`{commit}`' for commit in e.get('commits', ())) or UNKNOWN} |")
+            f"{e['measured']} | {', '.join(f'`{commit}`' for commit in e['commits'])} |")
 
 
 def table(entries):

@@ -92,6 +92,8 @@ class Life:
     def go_through(self, bed, event):
         say(event)
         older = ", older agents" if self.released and event == "rolling upgrade" else ""
+        if older and not has_pool(self.released):  # the pool came with 0.3
+            older += ", agents of 0.2"
         getattr(bed, event.replace(" ", "_"))(self.begin_period(event, bed.EVENTS[event] + older))
         self.await_recovery(bed, f"after the event '{event}'", RECOVERY)
         while bed.repairs:
