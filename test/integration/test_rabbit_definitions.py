@@ -37,6 +37,10 @@ bindings: [{source: events, vhost: shop, destination: orders, routingKey: "shop.
 """
 FLAGS = "quorum_queue,implicit_default_bindings,virtual_host_metadata,maintenance_mode_status,user_limits,classic_mirrored_queue_version"
 
+# What the broker keeps of a short connection if it handles the end before the opening: a record whose process has ended.
+STALE_CONNECTION = """[Open | _] = rabbit_connection_tracking:list_of_user(<<"shop-a">>),
+rabbit_connection_tracking:register_tracked(setelement(6, setelement(2, Open, {node(), <<"short">>}), spawn(erlang, node, [])))."""
+
 
 def connect(beside, user, password, vhost="shop"):
     return pika.BlockingConnection(pika.ConnectionParameters(LOOPBACK, beside.node.port, vhost, pika.PlainCredentials(user, password),
@@ -214,6 +218,7 @@ class Definitions(unittest.TestCase):
             self.broker("topology", "--apply")
             newer = Client(self.beside, "shop-b", "second secret")
             connect(self.beside, "shop-a", "first secret").close()  # who has not heard of it yet
+            self.beside.node.eval(STALE_CONNECTION)
             time.sleep(3)
             self.broker("topology", "--apply")
             before = client.confirmed

@@ -1,5 +1,7 @@
 #include "lib/rabbitmq/definitions/declarer.h"
 
+#include <algorithm>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -239,12 +241,29 @@ absl::Status Declarer::Remove(const Removal& removal) {
   return absl::UnimplementedError(absl::StrCat(removal.kind, " are not removed"));
 }
 
+// The broker handles the opening and the end of a connection in processes of their own (update_tracked in
+// rabbit_connection_tracking.erl). If the end comes first, it counts that connection until the node restarts.
 absl::StatusOr<int64_t> Declarer::Connections(const std::string& user) {
+  constexpr int64_t kMaxChecked = 500;  // each takes a call
+  constexpr size_t kPidField = 5;       // of #tracked_connection, in rabbit.hrl
   MAINSTAY_ASSIGN_OR_RETURN(const Term count, Ask("rabbit_connection_tracking", "count_tracked_items_in",
                                                   {Term::Tuple({Term::Atom("user"), Term::Binary(user)})}));
   if (count.kind() != Term::Kind::kInteger)
     return absl::DataLossError(absl::StrCat("expected a connection count, got ", count.ToString()));
-  return count.integer();
+  int64_t open = count.integer();
+  if (open <= 0 || open > kMaxChecked) return open;
+  MAINSTAY_ASSIGN_OR_RETURN(const Term tracked,
+                            Ask("rabbit_connection_tracking", "list_of_user", {Term::Binary(user)}));
+  // The list can have connections that came after the count, so neither alone proves that none is open.
+  open = std::max(open, static_cast<int64_t>(tracked.items().size()));
+  for (const Term& connection : tracked.items()) {
+    if (connection.items().size() <= kPidField)
+      return absl::DataLossError(absl::StrCat("expected a connection, got ", connection.ToString()));
+    MAINSTAY_ASSIGN_OR_RETURN(const Term process,
+                              Ask("rpc", "pinfo", {connection.items()[kPidField], Term::Atom("status")}));
+    if (process.IsAtom("undefined")) --open;
+  }
+  return open;
 }
 
 absl::StatusOr<std::vector<std::string>> Declarer::FlagsOff() {

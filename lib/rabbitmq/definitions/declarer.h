@@ -41,7 +41,7 @@ class Declarer {
   absl::StatusOr<std::vector<Refusal>> Import(const Json& definitions);
   // Deletes an object. kFailedPrecondition for a queue with messages or consumers, or a vhost with queues.
   absl::Status Remove(const Removal& removal);
-  // Counts the user's connections on all running members.
+  // Counts the user's open connections on all running members.
   absl::StatusOr<int64_t> Connections(const std::string& user);
 
   // Feature flags that are stable and off.

@@ -45,6 +45,8 @@ class Broker : public erlang::Caller {
     if (call == "rabbit_definitions:import_raw") return Import(Json::parse(arguments[0].text()));
     if (call == "rabbit_connection_tracking:count_tracked_items_in")
       return Term::Integer(connections[arguments[0].items()[1].text()]);
+    if (call == "rabbit_connection_tracking:list_of_user")
+      return Term::List({});  // none is known to have ended
     if (call == "rabbit_auth_backend_internal:delete_user") {
       Json left = Json::array();
       for (const Json& user : definitions["users"])
