@@ -140,6 +140,16 @@ class RunsOfLives(unittest.TestCase):
         self.run_lives(lambda life: os.kill(os.getppid(), signal.SIGTERM) or signal.pause(), (1, 2))
         self.assertEqual([(line["life"], line["event"]) for line in self.journal().lines], [(1, "begun")])
 
+    def test_a_signal_during_the_fork_is_not_lost(self):
+        script = ("import os, signal, procs, torture_backup, test_torture\n"
+                  "procs.unwind_on_signals()\n"
+                  "os.register_at_fork(after_in_parent=lambda: signal.raise_signal(signal.SIGTERM))\n"
+                  f"journal = test_torture.Journal({os.path.join(self.folder, 'journal')!r}, '')\n"
+                  "torture_backup.live_all(lambda life: None, [test_torture.draw_life(1, 1)], 1, journal, print)")
+        done = subprocess.run([sys.executable, "-B", "-c", script], cwd=os.path.dirname(os.path.abspath(__file__)), capture_output=True, text=True,
+                              timeout=30, check=True)
+        self.assertIn("stopped; --resume goes on", done.stdout)
+
     def test_arguments_are_checked_before_the_first_life(self):
         for wrong in (["--released", self.folder], ["--jobs", "0"], ["--without", "nothing"], ["--without", ",".join(STEPS)]):
             with self.subTest(wrong), self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):

@@ -15,6 +15,7 @@ the digest of that time. No failover may leave a gap, `backup list` must have al
 refused. Lives have long-term backups and a second storage here too. The server is the chart's default one, unless MAINSTAY_REDIS_BIN names another's programs.
 """
 import argparse
+import contextlib
 import functools
 import multiprocessing
 import multiprocessing.connection
@@ -108,10 +109,24 @@ def live(o, say, life):
         living.close()
 
 
+ENDINGS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+@contextlib.contextmanager
+def endings_deferred():
+    """Python drops the exception of a handler that runs inside a fork's callbacks, and a worker that is not noted yet would be left behind."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, ENDINGS)
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+
+
 def work(play, life, result):
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     for ending in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(ending, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, ENDINGS)
     result.send(play(life))
 
 
@@ -126,9 +141,10 @@ def live_all(play, lives, jobs, journal, say):
                 result, sender = multiprocessing.Pipe(duplex=False)
                 worker = multiprocessing.get_context("fork").Process(target=work, args=(play, life, sender), daemon=True)
                 journal.add(life.number, "begun")
-                worker.start()
+                with endings_deferred():
+                    worker.start()
+                    running[result] = life, worker
                 sender.close()
-                running[result] = life, worker
             for result in multiprocessing.connection.wait(list(running)):
                 life, worker = running.pop(result)
                 try:
