@@ -155,8 +155,8 @@ absl::Status ServerSettings::EndReplay(MonoTime deadline) {
 // Without threads, VADD ignores CAS. This is no line of redis.conf, because a server without vector sets would
 // not start. A value that was removed from the configuration stays until the next start, like any other.
 absl::Status ServerSettings::PresetVectorThreads(MonoTime deadline) {
-  const bool configured =
-      guard_.Active().parameters.contains(kNoVectorThreads) || in_force_->contains(kNoVectorThreads);
+  const bool configured = guard_.Active().parameters.contains(kNoVectorThreads) ||
+                          (in_force_.has_value() && in_force_->contains(kNoVectorThreads));
   if (configured || !drift_.Knows(kNoVectorThreads)) return absl::OkStatus();
   // An agent that has adopted a running server does not know its version yet.
   MAINSTAY_RETURN_IF_ERROR(server_.FetchInfo(deadline, "server").status());

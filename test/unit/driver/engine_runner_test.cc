@@ -146,8 +146,8 @@ TEST(EngineRunner, AReloadWaitsForAShortPauseOfTheDatabase) {
     NoFence fence;
     Watches watches{&loop};
     EngineRunner runner({&loop, &worker, &watches.pulses, &engine, &fence, &watches.storage}, {},
-                        {.report = [](election::DbReport) {},
-                         .done = [](election::EngineDone, Duration) {},
+                        {.report = [](const election::DbReport&) {},
+                         .done = [](const election::EngineDone&, Duration) {},
                          .probed = nullptr});
     runner.Start();
     std::vector<absl::Status> answers;

@@ -108,17 +108,17 @@ bool WasFlushed(const Source& source, int64_t flushes_before) {
 
 absl::StatusOr<Snapshot> StoreSnapshot(store::ObjectStore* store, const SnapshotOptions& options,
                                        const ProgressCallback& on_progress, ReplicaLink* link) {
+  const auto replication = link->info().replication.value_or(engine::redis::ReplicationFacts{});
   Snapshot out{.id = NewId(UnixMillis()),
                .system_id = options.system_id,
                .started_ms = UnixMillis(),
-               .from_replica = link->info().replication->role == engine::redis::Role::kReplica,
+               .from_replica = replication.role == engine::redis::Role::kReplica,
                .server = KindOf(link->info()),
                .keys = options.keys,
                .settings = DataSettings(options.settings)};
   const absl::Status described =
-      store::GetText(
-          store, absl::StrCat(RootOf(options.cluster), link->info().replication->replid, "/", kArchiveJson),
-          kMaxInfo, kNoDeadlineOfItsOwn)
+      store::GetText(store, absl::StrCat(RootOf(options.cluster), replication.replid, "/", kArchiveJson),
+                     kMaxInfo, kNoDeadlineOfItsOwn)
           .status();
   out.described = described.ok();  // an error of the storage shows when the parts are written
   for (const engine::redis::DatabaseFacts& database : link->info().databases) {
