@@ -184,7 +184,7 @@ class AbortedSnapshots(RecordingCase):
         for attempt in range(1, 7):
             c.wait(f"attempt {attempt} begins", lambda attempt=attempt: self.count_forks() == self.forks + attempt, c.bound)
             self.primary.call("EVAL", "redis.call('FLUSHALL') for i = 1, 200 do redis.call('SET', i, i) end", 0)
-        self.assertIn("a client sent FLUSHALL during each of 6 attempts", backup.communicate(timeout=c.bound)[1])
+        self.assertRegex(backup.communicate(timeout=c.bound)[1], "a client sent FLUSHALL during each of 6 attempts.* ended with: the (snapshot broke off|server makes no snapshot)")
         self.assertGreater(backup.returncode, 0)
         self.assertEqual(len(c.objects("base/*")), 1)
 

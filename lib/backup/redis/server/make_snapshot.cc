@@ -156,10 +156,11 @@ absl::StatusOr<Snapshot> MakeSnapshot(store::ObjectStore* store, const SnapshotO
     MAINSTAY_ASSIGN_OR_RETURN(const int64_t flushes, CountFlushes(&link));
     absl::StatusOr<Snapshot> snapshot = StoreSnapshot(store, options, on_progress, &link);
     if (!absl::IsUnavailable(snapshot.status()) || !WasFlushed(source, flushes)) return snapshot;
-    if (attempt == kAttempts)
+    if (attempt == kAttempts)  // with the last error, since the storage may be failing too
       return absl::UnavailableError(absl::StrCat(
           "a client sent FLUSHALL during each of ", kAttempts,
-          " attempts, and the server then aborts a snapshot. Let the client use FLUSHDB, or back up later"));
+          " attempts, and the server then aborts a snapshot. Let the client use FLUSHDB, or back up later",
+          ". The last attempt ended with: ", snapshot.status().message()));
     std::this_thread::sleep_for(backoff.NextDelay());
   }
 }
