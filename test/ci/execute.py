@@ -9,6 +9,7 @@ import re
 import signal
 import struct
 import subprocess
+import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -56,6 +57,12 @@ def cpu_clock() -> Iterator[Callable[[], float | None]]:
         yield lambda: struct.unpack("Q", os.read(counter, 8))[0] / 1e9
     finally:
         os.close(counter)
+
+
+def flush_disks() -> None:
+    """The kernel writes the files of a build or a download up to 30 s later. Another program's fsync then takes over a second,
+    which costs a primary with `profile: fast` its lease."""
+    subprocess.run(("sync", "--file-system", ROOT, tempfile.gettempdir(), pathlib.Path.home()), timeout=600, check=False)
 
 
 def end(process: subprocess.Popen) -> None:

@@ -53,6 +53,8 @@ class Runner:
                         part = self.work.parts[job.name]
                         if job.seconds >= ANNOUNCED or part.about:
                             say(f"==> {job.name}" + (f": {part.about}" if part.about else ""))
+                        if not self.running:  # beside running suites, the flush itself would stall them
+                            execute.flush_disks()
                         self.running[job] = (time.monotonic(), pool.submit(execute.run, part, self.log(job), stop))
                     for job in self.wait():
                         self.finish(job, self.running.pop(job)[1].result())

@@ -202,6 +202,13 @@ class SideBySide(Running):
         status, out = self.finish(self.work(("a own 1 0", shared, None), ("b own 9 0 [alone]", alone, None), ("c own 9 ?", alone, None), ("d own 1 0", shared, None)))
         self.assertEqual(status, 0, out)
 
+    def test_what_a_preparation_wrote_is_flushed_before_its_suite_starts(self):
+        (self.folder / "sync").write_text(f"#!/bin/sh\nrm -f {self.folder}/dirty\n")
+        (self.folder / "sync").chmod(0o755)
+        with mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
+            status, out = self.finish(self.work(("a own 1 0", "test ! -e dirty", "touch dirty")))
+        self.assertEqual(status, 0, out)
+
     def test_suites_share_their_preparation(self):
         status, out = self.finish(self.work(*((f"{name} own 1 0", "test -e prepared", "sleep 0.2; echo once >> prepared") for name in "ab")))
         self.assertEqual((status, (self.folder / "prepared").read_text()), (0, "once\n"))
