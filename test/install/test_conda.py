@@ -54,7 +54,9 @@ class Conda(unittest.TestCase):
         fetch()
         print(*(path.stem for name in PACKAGES for path in PREFIX.glob(f"conda-meta/{name}-*")), flush=True)
         run("cmake", "--preset", "quick", "-B", BUILD, f"-DCMAKE_PREFIX_PATH={PREFIX}", "-DMAINSTAY_STATIC=OFF", "-DMAINSTAY_WERROR=OFF")
-        run("nice", "ninja", "-C", BUILD, f"-j{CORES}", "mainstay", "mainstay-shim", *re.findall(r"Test +#\d+: (\w+)", ctest("^unit_", *NO_SCALE, "-N")))
+        units = set(re.findall(r"Test +#\d+: (\w+)", ctest("^unit_", *NO_SCALE, "-N")))
+        targets = set(re.findall(r"^(\w+): phony$", run("ninja", "-C", BUILD, "-t", "targets", "all"), re.M))  # a script has none
+        run("nice", "ninja", "-C", BUILD, f"-j{CORES}", "mainstay", "mainstay-shim", *sorted(units & targets))
 
     def test_the_agent_loads_these_libraries_and_none_of_the_systems(self):
         loaded = re.findall(r"^\s*lib(grpc|protobuf|absl)\S* => (\S+)", run("ldd", BUILD / "agent" / "mainstay"), re.M)
