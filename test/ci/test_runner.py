@@ -70,6 +70,10 @@ def runs(pid):
 class Running(unittest.TestCase):
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        sync = self.folder / "sync"  # the real one would stall the suites that run beside this one
+        sync.write_text(f"#!/bin/sh\nrm -f {self.folder}/dirty\n")
+        sync.chmod(0o755)
+        self.enterContext(mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"))
 
     def finish(self, what, planned=None, machine=schedule.Machine(cores=2, suites=8)):
         logs = self.folder / "logs"
@@ -203,10 +207,7 @@ class SideBySide(Running):
         self.assertEqual(status, 0, out)
 
     def test_what_a_preparation_wrote_is_flushed_before_its_suite_starts(self):
-        (self.folder / "sync").write_text(f"#!/bin/sh\nrm -f {self.folder}/dirty\n")
-        (self.folder / "sync").chmod(0o755)
-        with mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
-            status, out = self.finish(self.work(("a own 1 0", "test ! -e dirty", "touch dirty")))
+        status, out = self.finish(self.work(("a own 1 0", "test ! -e dirty", "touch dirty")))
         self.assertEqual(status, 0, out)
 
     def test_suites_share_their_preparation(self):
