@@ -170,7 +170,10 @@ class AbortedSnapshots(RecordingCase):
         return int(self.source.info("stats")["total_forks"])
 
     def test_after_flushall_it_begins_again(self):
+        """With so much to free that Redis 7.4 and later count the command only well after they have aborted the snapshot."""
         c, backup = self.begin_backup(2)
+        for first in range(0, 500_000, 10_000):
+            self.primary.call("SADD", "large", *range(first, first + 10_000))
         self.primary.call("FLUSHALL")
         self.primary.call("SET", "afterwards", 1)
         out, errors = backup.communicate(timeout=c.bound)

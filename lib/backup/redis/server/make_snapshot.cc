@@ -99,11 +99,25 @@ absl::StatusOr<int64_t> CountFlushes(ReplicaLink* link) {
   return link->CountCalls("flushall", BootClock().Now() + kSourceTimeout);
 }
 
-// False also if the server cannot be asked: the snapshot's own error then says more.
+// From Redis 7.4 on, FLUSHALL blocks its client while a thread frees the keys, and is counted only after that
+// (flushCommandCommon in db.c). False also if the server cannot be asked: the snapshot's own error then says more.
 bool WasFlushed(const Source& source, int64_t flushes_before) {
+  constexpr Duration kFreeingTimeout = std::chrono::minutes(2);
+  constexpr Duration kCountingTimeout = std::chrono::seconds(1);
   ReplicaLink link(nullptr);
-  return link.Connect(source, BootClock().Now() + kSourceTimeout).ok() &&
-         CountFlushes(&link).value_or(0) > flushes_before;
+  if (!link.Connect(source, BootClock().Now() + kSourceTimeout).ok()) return false;
+  const MonoTime begun = BootClock().Now();
+  MonoTime last_freeing = begun;
+  for (Backoff backoff(std::chrono::milliseconds(20), std::chrono::milliseconds(250));;
+       std::this_thread::sleep_for(backoff.NextDelay())) {
+    const MonoTime now = BootClock().Now();
+    const absl::StatusOr<bool> freeing = link.MayBeFlushing(now + kSourceTimeout);
+    const absl::StatusOr<int64_t> flushes = CountFlushes(&link);
+    if (!freeing.ok() || !flushes.ok()) return false;
+    if (*flushes > flushes_before) return true;
+    if (*freeing) last_freeing = now;
+    if (now >= std::min(last_freeing + kCountingTimeout, begun + kFreeingTimeout)) return false;
+  }
 }
 
 absl::StatusOr<Snapshot> StoreSnapshot(store::ObjectStore* store, const SnapshotOptions& options,

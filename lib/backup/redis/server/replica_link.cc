@@ -66,6 +66,18 @@ absl::StatusOr<int64_t> ReplicaLink::CountCalls(absl::string_view command, MonoT
   return calls;
 }
 
+absl::StatusOr<bool> ReplicaLink::MayBeFlushing(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Reply reply, connection_.Call({"INFO"}, deadline));
+  bool blocked = false;
+  bool freeing = false;
+  MAINSTAY_RETURN_IF_ERROR(
+      engine::redis::ForEachInfoLine(reply.text, [&](const engine::redis::InfoLine& line) {
+        if (line.key == "blocked_clients") blocked = line.value != "0";
+        if (line.key == "lazyfree_pending_objects") freeing = line.value != "0";
+      }));
+  return blocked && freeing;
+}
+
 absl::StatusOr<std::string> ReplicaLink::Psync(const std::string& replid, const std::string& offset,
                                                MonoTime deadline) {
   engine::redis::Command hello = {"REPLCONF", "ip-address", engine::redis::kBackupUser, "capa", "eof",

@@ -41,6 +41,7 @@ class ReplicaLink {
   absl::Status Connect(const Source& source, MonoTime deadline);
   const engine::redis::Info& info() const { return info_; }
   absl::StatusOr<int64_t> CountCalls(absl::string_view command, MonoTime deadline);  // in lower case
+  absl::StatusOr<bool> MayBeFlushing(MonoTime deadline);  // a client is blocked while objects are freed
   void Close() { connection_.Close(); }
 
   // Then one of these two. `offset` must be in the server's backlog.
