@@ -59,10 +59,10 @@ def cpu_clock() -> Iterator[Callable[[], float | None]]:
         os.close(counter)
 
 
-def flush_disks() -> None:
+def flush_disks() -> bool:
     """The kernel writes the files of a build or a download up to 30 s later. Another program's fsync then takes over a second,
     which costs a primary with `profile: fast` its lease."""
-    subprocess.run(("sync", "--file-system", ROOT, tempfile.gettempdir(), pathlib.Path.home()), timeout=600, check=False)
+    return subprocess.run(("sync", "--file-system", ROOT, tempfile.gettempdir(), pathlib.Path.home()), timeout=600, check=False).returncode == 0
 
 
 def end(process: subprocess.Popen) -> None:

@@ -53,8 +53,8 @@ class Runner:
                         part = self.work.parts[job.name]
                         if job.seconds >= ANNOUNCED or part.about:
                             say(f"==> {job.name}" + (f": {part.about}" if part.about else ""))
-                        if not self.running:  # beside running suites, the flush itself would stall them
-                            execute.flush_disks()
+                        if not self.running and not execute.flush_disks():  # beside running suites, the flush itself would stall them
+                            say(f"warning: `sync` failed, so pending writes may stall {job.name}")
                         self.running[job] = (time.monotonic(), pool.submit(execute.run, part, self.log(job), stop))
                     for job in self.wait():
                         self.finish(job, self.running.pop(job)[1].result())
