@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import procs
-from archive_case import PRIVATE, PUBLIC, as_user
+from archive_case import PRIVATE, PUBLIC, as_user, s3_server
 from base import main
 from coordinator_case import ClusterWithCoordinators
 from redis_archive import LoneServer, RecordingCluster, to_text, to_time
@@ -187,9 +187,30 @@ class AbortedSnapshots(RecordingCase):
         for attempt in range(1, 7):
             c.wait(f"attempt {attempt} begins", lambda attempt=attempt: self.count_forks() == self.forks + attempt, c.bound)
             self.primary.call("EVAL", "redis.call('FLUSHALL') for i = 1, 200 do redis.call('SET', i, i) end", 0)
-        self.assertRegex(backup.communicate(timeout=c.bound)[1], "a client sent FLUSHALL during each of 6 attempts.* ended with: the (snapshot broke off|server makes no snapshot)")
+        errors = backup.communicate(timeout=c.bound)[1]
+        self.assertIn("a client sent FLUSHALL during each of 6 attempts", errors)
+        self.assertNotIn("lack memory", errors)
         self.assertGreater(backup.returncode, 0)
         self.assertEqual(len(c.objects("base/*")), 1)
+
+    def test_a_failing_storage_is_not_taken_for_flushall(self):
+        c = self.recording(1, storage="s3", parameters={"save": ""})
+        self.primary = self.source = c.primary()
+        self.add_keys()
+        forks = self.count_forks()
+
+        def flush_and_refuse(verb, path):
+            if verb == "PUT" and path.endswith("/done.json"):  # the upload of a part would be retried for minutes
+                self.primary.call("FLUSHALL")
+                raise s3_server.Refused(503, "ServiceUnavailable")
+        with c.storage_that(flush_and_refuse):
+            backup = self.enterContext(self.source.begin_archive("backup", output=subprocess.PIPE))
+            self.addCleanup(backup.kill)
+            errors = backup.communicate(timeout=c.bound)[1]
+        self.assertIn("503", errors)
+        self.assertNotIn("FLUSHALL", errors)
+        self.assertGreater(backup.returncode, 0)
+        self.assertEqual(self.count_forks(), forks + 1)
 
     def test_a_fork_that_was_killed_is_not_repeated(self):
         c, backup = self.begin_backup(1)

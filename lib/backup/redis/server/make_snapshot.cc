@@ -53,10 +53,10 @@ absl::Status CopyPayload(absl::string_view header, ReplicaLink* link, const Sink
     return absl::UnavailableError(absl::StrCat("the server makes no snapshot: ", header));
   std::string held;
   while (left > 0 && !(marked && held == header)) {
-    const absl::StatusOr<absl::string_view> bytes = link->Read(left, BootClock().Now() + kSnapshotSilence);
-    if (!bytes.ok()) return BrokeOff(bytes.status());
-    left -= bytes->size();
-    absl::StrAppend(&held, *bytes);
+    MAINSTAY_ASSIGN_OR_RETURN(const absl::string_view bytes,
+                              link->Read(left, BootClock().Now() + kSnapshotSilence));
+    left -= bytes.size();
+    absl::StrAppend(&held, bytes);
     const size_t data = held.size() - (marked ? std::min(held.size(), header.size()) : 0);
     MAINSTAY_RETURN_IF_ERROR(sink(absl::string_view(held).substr(0, data)));
     held.erase(0, data);
@@ -66,11 +66,10 @@ absl::Status CopyPayload(absl::string_view header, ReplicaLink* link, const Sink
 
 absl::Status Copy(ReplicaLink* link, PartWriter* writer, Snapshot* snapshot) {
   constexpr size_t kHeadBytes = 4096;
-  const absl::StatusOr<std::string> header = link->ReadLine(BootClock().Now() + kForkTimeout);
-  if (!header.ok()) return BrokeOff(header.status());
+  MAINSTAY_ASSIGN_OR_RETURN(const std::string header, link->ReadLine(BootClock().Now() + kForkTimeout));
   std::string head;
   writer->Begin({.name = "dump"});
-  MAINSTAY_RETURN_IF_ERROR(CopyPayload(*header, link, [&](absl::string_view bytes) {
+  MAINSTAY_RETURN_IF_ERROR(CopyPayload(header, link, [&](absl::string_view bytes) {
     absl::StrAppend(&head, bytes.substr(0, kHeadBytes - head.size()));
     return writer->Data(bytes);
   }));
@@ -111,11 +110,12 @@ bool WasFlushed(const Source& source, int64_t flushes_before) {
   for (Backoff backoff(std::chrono::milliseconds(20), std::chrono::milliseconds(250));;
        std::this_thread::sleep_for(backoff.NextDelay())) {
     const MonoTime now = BootClock().Now();
-    const absl::StatusOr<bool> freeing = link.MayBeFlushing(now + kSourceTimeout);
+    if (!link.RefreshInfo(now + kSourceTimeout).ok()) return false;
     const absl::StatusOr<int64_t> flushes = CountFlushes(&link);
-    if (!freeing.ok() || !flushes.ok()) return false;
+    if (!flushes.ok()) return false;
     if (*flushes > flushes_before) return true;
-    if (*freeing) last_freeing = now;
+    const engine::redis::Info& info = link.info();
+    if (info.clients && info.clients->blocked > 0 && info.memory->lazyfree_pending > 0) last_freeing = now;
     if (now >= std::min(last_freeing + kCountingTimeout, begun + kFreeingTimeout)) return false;
   }
 }
@@ -169,12 +169,12 @@ absl::StatusOr<Snapshot> MakeSnapshot(store::ObjectStore* store, const SnapshotO
     MAINSTAY_ASSIGN_OR_RETURN(const Source source, ChooseSource(options, &link));
     MAINSTAY_ASSIGN_OR_RETURN(const int64_t flushes, CountFlushes(&link));
     absl::StatusOr<Snapshot> snapshot = StoreSnapshot(store, options, on_progress, &link);
-    if (!absl::IsUnavailable(snapshot.status()) || !WasFlushed(source, flushes)) return snapshot;
-    if (attempt == kAttempts)  // with the last error, since the storage may be failing too
+    if (!link.read_failed()) return snapshot;
+    if (!WasFlushed(source, flushes)) return BrokeOff(snapshot.status());
+    if (attempt == kAttempts)
       return absl::UnavailableError(absl::StrCat(
           "a client sent FLUSHALL during each of ", kAttempts,
-          " attempts, and the server then aborts a snapshot. Let the client use FLUSHDB, or back up later",
-          ". The last attempt ended with: ", snapshot.status().message()));
+          " attempts, and the server then aborts a snapshot. Let the client use FLUSHDB, or back up later"));
     std::this_thread::sleep_for(backoff.NextDelay());
   }
 }

@@ -48,8 +48,7 @@ absl::Status ReplicaLink::Connect(const Source& source, MonoTime deadline) {
                                                engine::redis::kBackupUser,
                                                "; its agent creates that once it has backup.url"));
   MAINSTAY_RETURN_IF_ERROR(login);
-  MAINSTAY_ASSIGN_OR_RETURN(info_, FetchInfo(&connection_, deadline));
-  return absl::OkStatus();
+  return RefreshInfo(deadline);
 }
 
 absl::StatusOr<int64_t> ReplicaLink::CountCalls(absl::string_view command, MonoTime deadline) {
@@ -66,16 +65,9 @@ absl::StatusOr<int64_t> ReplicaLink::CountCalls(absl::string_view command, MonoT
   return calls;
 }
 
-absl::StatusOr<bool> ReplicaLink::MayBeFlushing(MonoTime deadline) {
-  MAINSTAY_ASSIGN_OR_RETURN(const engine::redis::Reply reply, connection_.Call({"INFO"}, deadline));
-  bool blocked = false;
-  bool freeing = false;
-  MAINSTAY_RETURN_IF_ERROR(
-      engine::redis::ForEachInfoLine(reply.text, [&](const engine::redis::InfoLine& line) {
-        if (line.key == "blocked_clients") blocked = line.value != "0";
-        if (line.key == "lazyfree_pending_objects") freeing = line.value != "0";
-      }));
-  return blocked && freeing;
+absl::Status ReplicaLink::RefreshInfo(MonoTime deadline) {
+  MAINSTAY_ASSIGN_OR_RETURN(info_, FetchInfo(&connection_, deadline));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> ReplicaLink::Psync(const std::string& replid, const std::string& offset,
@@ -120,9 +112,11 @@ absl::StatusOr<std::string> ReplicaLink::ReadLine(MonoTime deadline) {
 
 absl::StatusOr<absl::string_view> ReplicaLink::Read(size_t most, MonoTime deadline) {
   buffer_.resize(256 << 10);
-  MAINSTAY_ASSIGN_OR_RETURN(const size_t n,
-                            connection_.ReadRaw(buffer_.data(), std::min(most, buffer_.size()), deadline));
-  return absl::string_view(buffer_.data(), n);
+  const absl::StatusOr<size_t> n =
+      connection_.ReadRaw(buffer_.data(), std::min(most, buffer_.size()), deadline);
+  read_failed_ = !n.ok();
+  if (read_failed_) return n.status();
+  return absl::string_view(buffer_.data(), *n);
 }
 
 }  // namespace mainstay::backup::redis

@@ -40,8 +40,8 @@ class ReplicaLink {
   // The server is only asked for its state so far. A promotion ends the connection (promote.cc).
   absl::Status Connect(const Source& source, MonoTime deadline);
   const engine::redis::Info& info() const { return info_; }
+  absl::Status RefreshInfo(MonoTime deadline);
   absl::StatusOr<int64_t> CountCalls(absl::string_view command, MonoTime deadline);  // in lower case
-  absl::StatusOr<bool> MayBeFlushing(MonoTime deadline);  // a client is blocked while objects are freed
   void Close() { connection_.Close(); }
 
   // Then one of these two. `offset` must be in the server's backlog.
@@ -51,6 +51,7 @@ class ReplicaLink {
 
   absl::StatusOr<std::string> ReadLine(MonoTime deadline);  // skips the empty ones that keep the link alive
   absl::StatusOr<absl::string_view> Read(size_t most, MonoTime deadline);  // valid until the next call
+  bool read_failed() const { return read_failed_; }                        // the last one, also after Close
   // Keeps the link alive. Always offset 0, so that no WAIT takes this for a copy of a write.
   absl::Status Acknowledge(MonoTime deadline) {
     return connection_.Send({{"REPLCONF", "ACK", "0"}}, deadline);
@@ -62,6 +63,7 @@ class ReplicaLink {
   engine::redis::Connection connection_;
   engine::redis::Info info_;
   std::string buffer_;
+  bool read_failed_ = false;
 };
 
 }  // namespace mainstay::backup::redis

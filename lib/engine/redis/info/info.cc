@@ -78,6 +78,7 @@ constexpr Place<MemoryFacts> kMemory[] = {
     Number("mem_replication_backlog", &MemoryFacts::backlog),
     Number("mem_clients_normal", &MemoryFacts::client_buffers),
     Number("used_memory_scripts", &MemoryFacts::scripts),
+    Number("lazyfree_pending_objects", &MemoryFacts::lazyfree_pending),
 };
 constexpr Place<PersistenceFacts> kPersistence[] = {
     Flag("loading", &PersistenceFacts::loading),

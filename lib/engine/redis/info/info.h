@@ -70,6 +70,7 @@ struct MemoryFacts {
   int64_t not_counted = 0;  // replication buffers and the like, which maxmemory does not count
   int64_t backlog = 0;
   int64_t client_buffers = 0, scripts = 0;
+  int64_t lazyfree_pending = 0;  // objects that a thread has yet to free
 };
 
 struct PersistenceFacts {
