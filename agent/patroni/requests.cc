@@ -114,9 +114,10 @@ ParseResult<SwitchoverRequest> ReadSwitchover(const http::Request& request, cons
   SwitchoverRequest& ask = out.value;
   std::string at;
   std::string member;
+  std::string site;
   if (!Text(json, "leader", &ask.leader) || !Text(json, "candidate", &ask.candidate) ||
-      !Text(json, "member", &member) || !Text(json, "scheduled_at", &at)) {
-    out.refusal = Refuse(400, "leader, candidate and scheduled_at must be strings");
+      !Text(json, "member", &member) || !Text(json, "scheduled_at", &at) || !Text(json, "site", &site)) {
+    out.refusal = Refuse(400, "leader, candidate, site and scheduled_at must be strings");
     return out;
   }
   if (ask.candidate.empty()) ask.candidate = member;
@@ -135,7 +136,10 @@ ParseResult<SwitchoverRequest> ReadSwitchover(const http::Request& request, cons
     out.refusal = Refuse(400, std::move(wrong));
     return out;
   }
-  if (!ask.at_unix_ms) {
+  if (!site.empty() && ask.candidate.empty()) {  // Patroni 5 lets a candidate overrule the site too
+    out.refusal = Refuse(412, "switchover is not possible: can not find members in site " + site +
+                                  "; Mainstay's members have no site, so name a candidate");
+  } else if (!ask.at_unix_ms) {
     wrong = Impossible(ask, f, action);
     if (!wrong.empty()) out.refusal = Refuse(412, std::move(wrong));
   }

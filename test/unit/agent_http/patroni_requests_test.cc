@@ -49,6 +49,12 @@ TEST(Patroni, SwitchoverIsCheckedAsPatroniDoes) {
   EXPECT_EQ(say(R"({"leader": "b"})"), "412 leader name does not match");
   EXPECT_EQ(say(R"({"leader": "a", "candidate": "x"})"), "412 candidate does not exists");
   EXPECT_EQ(say(R"({"leader": "a", "candidate": "a"})"), "400 Switchover target and source are the same");
+  EXPECT_THAT(say(R"({"leader": "a", "site": "dc2"})"),
+              StartsWith("412 switchover is not possible: can not find members in site dc2;"));
+  EXPECT_THAT(say(R"({"leader": "a", "site": "dc2", "scheduled_at": "2099-01-01T00:00:00+00:00"})"),
+              StartsWith("412"));
+  EXPECT_EQ(say(R"({"leader": "a", "site": "dc2", "candidate": "b"})"), "");
+  EXPECT_EQ(say(R"({"leader": "a", "site": null})"), "");
   w.view.members[1].no_failover = true;
   EXPECT_EQ(say(R"({"leader": "a", "candidate": "b"})"),
             "412 switchover is not possible: no good candidates have been found");
