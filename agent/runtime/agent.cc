@@ -40,6 +40,7 @@ LogOptions LogOptionsOf(const Config& config) {
 // Without a fixed mmap threshold, glibc raises it after a large buffer is freed, so the next one comes from an
 // arena and stays resident. WAL archiving allocates 1.4 MB briefly every few seconds.
 void KeepAllocatorSmall() {
+  mallopt(M_ARENA_MAX, 1);  // malloc_trim shrinks the top of the main arena only
   mallopt(M_MMAP_THRESHOLD, 512 * 1024);
   mallopt(M_TRIM_THRESHOLD, 512 * 1024);
 }

@@ -72,7 +72,10 @@ bool MemoryTrimSchedule::Due(size_t resident_bytes) {
 
 void KeepMemorySmall(Loop* loop, MemoryTrimSchedule pace) {
   // If the resident size cannot be read, always release.
-  if (pace.Due(ResidentBytes().value_or(std::numeric_limits<size_t>::max()))) TrimMemory();
+  if (pace.Due(ResidentBytes().value_or(std::numeric_limits<size_t>::max())))
+    TrimMemory();
+  else
+    malloc_trim(0);  // uploads leave free pages in the arenas, too few for the schedule to notice
   loop->At(loop->Now() + kEvery, [loop, pace] { KeepMemorySmall(loop, pace); });
 }
 

@@ -2,9 +2,9 @@
 // constant pages that only startup, bootstrap or joining needed; those stay in the page cache and fault back
 // in on use. Otherwise the kernel counts them all as resident for the life of the process.
 //
-//   KeepMemorySmall(&loop);  // checks every ten seconds; MemoryTrimSchedule decides when to release
+//   KeepMemorySmall(&loop);  // free pages go every ten seconds; MemoryTrimSchedule decides about the code
 //
-// Releasing takes ~0.5 ms and the working set then faults in again, so an idle agent rarely does it.
+// Releasing the code takes ~0.5 ms and the working set then faults in again, so an idle agent rarely does it.
 //
 // Thread rules: TrimMemory any thread, while others run; KeepMemorySmall on the loop's thread.
 #ifndef MAINSTAY_AGENT_RUNTIME_BASE_MEMORY_TRIM_H_
