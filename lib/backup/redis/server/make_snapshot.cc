@@ -115,7 +115,8 @@ bool WasFlushed(const Source& source, int64_t flushes_before) {
     if (!flushes.ok()) return false;
     if (*flushes > flushes_before) return true;
     const engine::redis::Info& info = link.info();
-    if (info.clients && info.clients->blocked > 0 && info.memory->lazyfree_pending > 0) last_freeing = now;
+    if (info.clients && info.memory && info.clients->blocked > 0 && info.memory->lazyfree_pending > 0)
+      last_freeing = now;
     if (now >= std::min(last_freeing + kCountingTimeout, begun + kFreeingTimeout)) return false;
   }
 }
