@@ -356,6 +356,7 @@ class Swaps(ArchiveCase):
         east.storage_down()
         west.wait_warning("does not advance")
         east.ask("switchover")
+        east.wait_ready()  # after a crash, PostgreSQL's standby mode hides a last commit that waited for a standby during the last checkpoint
         east.write(2)
         east.kill_members()
         self.promote_when_quiet(west, "--accept-loss")
