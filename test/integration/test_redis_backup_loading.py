@@ -288,13 +288,16 @@ class Settings(RecordingCase):
         c.memory_limit = "64MB"
         c.start().ready()
         c.claimed(0)
-        self.overfill(c, "page")
+        self.overfill(c, "page", recorded=True)
         return c
 
-    def overfill(self, c, name):
+    def overfill(self, c, name, recorded=False):
+        """The server drops a replica that is 16 MB behind. `recorded`: the recorder is awaited like one, so that the archive gets no gap."""
         for part in range(40):
             send_all(c.primary(), [("SET", f"{name}:{part}:{number}", "x" * 10_000) for number in range(100)])
             c.caught_up(c.primary())
+            if recorded and part % 10 == 9:
+                c.moment()
         self.assertGreater(int(c.primary().info("stats")["evicted_keys"]), 0)
 
     def goes_on_evicting(self, c, had):

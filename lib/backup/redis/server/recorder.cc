@@ -112,8 +112,8 @@ absl::Status Recorder::Receive(const Options& options) {
   bool drained = false;
   do {
     if (piece_.to - piece_.from >= piece_bytes_) MAINSTAY_RETURN_IF_ERROR(Seal(options));
-    const absl::StatusOr<absl::string_view> bytes =
-        link_->Read(piece_bytes_ - (piece_.to - piece_.from), until);
+    const uint64_t room = piece_bytes_ - (piece_.to - piece_.from);
+    const absl::StatusOr<absl::string_view> bytes = link_->Read(room, until);
     drained = absl::IsDeadlineExceeded(bytes.status());
     if (!drained) {
       MAINSTAY_RETURN_IF_ERROR(bytes.status());
@@ -121,7 +121,8 @@ absl::Status Recorder::Receive(const Options& options) {
       MAINSTAY_RETURN_IF_ERROR(DropPieceUnless(spool_->Append(*bytes)));
       piece_.to += bytes->size();
       heard_at_ = until;
-      if (bytes->size() < kSmallRead) std::this_thread::sleep_for(kBatch);
+      // A read that fills the piece may be small although the server has much more.
+      if (bytes->size() < std::min<uint64_t>(kSmallRead, room)) std::this_thread::sleep_for(kBatch);
     }
     for (; !awaited_.empty() && awaited_.front().marked <= piece_.to; awaited_.pop_front())
       piece_.complete_ms = awaited_.front().complete_ms;
