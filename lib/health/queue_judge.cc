@@ -41,6 +41,8 @@ void QueueJudge::Learn(const Flow& flow) {
 
 void QueueJudge::Add(const Flow& sample, const QueueState& state) {
   state_ = state;
+  Accumulate(sample, &since_finished_);
+  if (sample.finished > 0) since_finished_ = {};
   const bool arrives = sample.arrived > 0;
   const double patience = state.messages > 0 ? kPauseWithMessages : kPause;
   // After a consumer's restart, what is delivered again is also finished.
@@ -84,7 +86,11 @@ QueueJudge::Finding QueueJudge::Judge() const {
   if (f.delivered * 2 >= f.arrived && !IsHeld(f)) return {QueueTrouble::kRejects, f};
   if (usual_rate() == 0 && f.seconds < kLongestFirstJob) return {};
   if (IsHeld(f) && f.seconds < 2 * longest_hold_) return {};
-  return {f.finished > 0 ? QueueTrouble::kSlow : QueueTrouble::kStuck, f};
+  if (f.finished == 0) return {QueueTrouble::kStuck, f};
+  // The sample in which consumers begin to hang may still have their last acknowledgements.
+  if (since_finished_.seconds >= std::max(kLeastTroubleSeconds, f.seconds / 2))
+    return {QueueTrouble::kStuck, since_finished_};
+  return {QueueTrouble::kSlow, f};
 }
 
 }  // namespace mainstay::health

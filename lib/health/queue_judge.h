@@ -59,6 +59,7 @@ class QueueJudge {
 
   Streak redelivers_, deserted_, full_, behind_;
   Flow usual_;
+  Flow since_finished_;      // the samples after the last one in which a message was finished
   double attendance_ = 0;    // seconds with consumers, less those without
   double longest_hold_ = 0;  // seconds for which consumers have kept all messages before they finished them
   QueueState state_;

@@ -53,7 +53,7 @@ class Shop(contextlib.ExitStack):
             self.handled_at = time.monotonic()
         if not self.consumes:
             return
-        with self.connect() as connection:
+        with contextlib.suppress(pika.exceptions.ChannelClosedByBroker), self.connect() as connection:
             channel = connection.channel()
             channel.queue_declare(self.name, durable=True, arguments=self.arguments)
             channel.basic_qos(prefetch_count=1)

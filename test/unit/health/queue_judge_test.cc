@@ -52,6 +52,26 @@ TEST(QueueJudge, ConsumersThatHaveNeverAcknowledgedGetTenMinutes) {
   EXPECT_EQ(Play(&judge, 1, kUnserved), QueueTrouble::kStuck);
 }
 
+TEST(QueueJudge, ConsumersThatHangAreStuckAlsoIfTheTroubleBeganWithAcknowledgements) {
+  QueueJudge judge;
+  const auto add = [&judge](int samples, double finished) {
+    for (int i = 0; i < samples; ++i)
+      judge.Add(
+          {.seconds = 5, .arrived = 20, .delivered = finished, .finished = finished, .growth = 20 - finished},
+          {.messages = 100, .has_consumers = true});
+    return judge.Judge();
+  };
+  add(12, 20);
+  add(1, 4);  // they hang one second into this sample
+  const QueueJudge::Finding hung = add(5, 0);
+  EXPECT_EQ(hung.trouble, QueueTrouble::kStuck);
+  EXPECT_EQ(hung.flow.seconds, 25);
+  EXPECT_EQ(hung.flow.finished, 0);
+  EXPECT_EQ(add(12, 1).trouble, QueueTrouble::kSlow);
+  EXPECT_EQ(add(6, 0).trouble, QueueTrouble::kSlow) << "a pause between slow jobs";
+  EXPECT_EQ(add(12, 0).trouble, QueueTrouble::kStuck);
+}
+
 TEST(QueueJudge, JobsThatAreDueInFiveMinutesAreNoTrouble) {
   constexpr Flow kHeld{.arrived = 20, .delivered = 20, .growth = 20};
   QueueJudge judge;
