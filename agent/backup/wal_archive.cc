@@ -80,6 +80,10 @@ bool Serves(const rpc::StatusView& view) {
   return (db.writable || !db.streaming_from.empty()) && !db.former_data;
 }
 
+bool TookOver(const rpc::StatusView& view) {
+  return view.history.size() >= 2 && view.history[view.history.size() - 2].holder != view.member;
+}
+
 }  // namespace
 
 backup::WalArchiver::Options ArchiverOptions(const Config& config) {
@@ -124,7 +128,7 @@ struct WalArchive::Shared : BackgroundThread {
   MonoTime next_upload;
   bool slots_dropped = false;
   bool moved = false;  // a reload has changed backup.url, and nothing was stored there yet
-  bool was_standby = false;
+  bool was_standby = false, has_led = false;
   MonoTime next_keep_check;
   std::string former_system_id;
   bool last_wal_possible = true;  // backup::LastWalDirs may find some
@@ -330,6 +334,8 @@ void WalArchive::Shared::Run() {
       if (!config.backup.url.empty()) KeepUnarchivedWal(*view);
       continue;
     }
+    // An agent that has just started may lead before this loop has seen its server stream.
+    if (!std::exchange(has_led, true) && TookOver(*view)) was_standby = true;
     if (const MonoTime began = BootClock().Now(); hurry.exchange(false) || began >= next_upload) {
       RunOnce();
       next_upload = began + UploadInterval(config.backup.lag, BootClock().Now() - began);

@@ -163,7 +163,8 @@ class SwitchedOn(Handover):
         cls.cluster.start().prepare()
         cls.cluster.wait_ready(120)
 
-    def test_right_before_a_failover(self):
+    def switch_on(self):
+        """The primary, once it archives and its standby has no copy of the slot."""
         self.storage(**AWAY)
         for m in (self.second, self.first):
             del m.overrides["backup"]
@@ -176,7 +177,21 @@ class SwitchedOn(Handover):
         primary.archive("backup")
         self.write(primary)
         self.assertEqual([m.superuser(f"SELECT count(*) {SLOT}") for m in self.c.members if m is not primary], ["0"])
-        self.catch_up(self.kill(primary))
+        return primary
+
+    def test_right_before_a_failover(self):
+        self.catch_up(self.kill(self.switch_on()))
+
+    def test_before_a_failover_to_an_agent_that_has_just_started(self):
+        """It has never seen its server stream, as after a power cut or in a quick rolling restart."""
+        primary = self.switch_on()
+        self.c.wait_ready(BOUND)
+        standby = next(m for m in self.c.members if m is not primary)
+        standby.agent.terminate(20)
+        primary.kill_all()
+        standby.start_agent()
+        self.c.wait_primary(BOUND, other_than=primary).superuser(f"{ALONE}GRANT {LOOK} TO PUBLIC")
+        self.catch_up(standby)
 
 
 class Synchronous(Handover):
