@@ -72,8 +72,9 @@ class Backups(CoordinatorCase):
         self.assertIn("Backup by the coordinator for local: before the release", self.c.ask("logs", primary.name, "-n", "1000", "-o", "json").stdout)
 
     def test_the_second_one_waits_or_is_refused(self):
+        former = self.plan().get("id")
         first = self.background("backup")
-        wait_step(self, 3, first, None)
+        wait_step(self, 3, first, former)
         second = self.c.ask("backup", check=False)
         code, out, err = self.wait_for(first, 120)
         self.assertEqual(code, 0, err + out)
