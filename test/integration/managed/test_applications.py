@@ -41,7 +41,7 @@ class Applications(ImportCase):
         wait("ten more orders", lambda: len(self.acknowledged) >= before + 10, 90)
 
     def imported(self, commands):
-        site = self.site()
+        site = self.site(version=15)  # the oldest that Django 6.1 accepts
         old = site.old
         self.commands, self.home, self.port = commands, os.path.join(site.scratch.path, "site"), site.ports.take()
         os.mkdir(self.home)
