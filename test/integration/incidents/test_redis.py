@@ -71,7 +71,8 @@ class Incidents(IncidentCase):
         self.recovers(shop)
 
     def test_a_slow_command(self):
-        self.administer("EVAL", "for i = 1, 300000 do redis.call('SET', 'k' .. i, '') end", 0)
+        for first in range(1, 300_000, 10_000):  # one script would block a busy machine's server for seconds
+            self.administer("EVAL", "for i = ARGV[1], ARGV[1] + 9999 do redis.call('SET', 'k' .. i, '') end", 0, first)
         shop, scanner = self.clients("GET", "k1"), self.clients("KEYS", "*secret*", count=2, pause=0.001)
         self.reported("slow-commands", r"spends \d+ % of its time in KEYS")
         self.assertIn("KEYS", str(self.administer("SLOWLOG", "GET")))
