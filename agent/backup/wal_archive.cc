@@ -125,7 +125,8 @@ struct WalArchive::Shared : BackgroundThread {
   std::atomic<int64_t> writable_ms = 0;
   std::promise<absl::Status> rest_stored;
   // Used only by the background thread.
-  MonoTime next_upload;
+  MonoTime next_upload, retry_at = MonoTime::Never();
+  Backoff retry{std::chrono::seconds(1), std::chrono::minutes(1)};  // the next upload may be an hour away
   bool slots_dropped = false;
   bool moved = false;  // a reload has changed backup.url, and nothing was stored there yet
   bool was_standby = false, has_led = false;
@@ -247,6 +248,7 @@ void WalArchive::Shared::FinishFormerArchives() {
 
 void WalArchive::Shared::RunOnce() {
   static LogLimiter limiter(std::chrono::minutes(1));
+  retry_at = MonoTime::Never();
   if (config.backup.url.empty()) {
     if (!slots_dropped) DropSlots();
     return;
@@ -265,7 +267,8 @@ void WalArchive::Shared::RunOnce() {
     hurry = true;
   }
   if (!status.ok() && leaving) return;  // the server stops meanwhile; StoreRest has the last word
-  if (status.ok() || absl::IsCancelled(status)) return;
+  if (status.ok() || absl::IsCancelled(status)) return retry.Reset();
+  retry_at = BootClock().Now() + retry.NextDelay();
   if (uint64_t held = 0; limiter.Allow(BootClock().Now(), &held)) {
     Log(mainstay::LogLevel::kError, "backup",
         "WAL could not be archived: the database keeps it and the agent will retry", {{"error", status}});
@@ -336,7 +339,8 @@ void WalArchive::Shared::Run() {
     }
     // An agent that has just started may lead before this loop has seen its server stream.
     if (!std::exchange(has_led, true) && TookOver(*view)) was_standby = true;
-    if (const MonoTime began = BootClock().Now(); hurry.exchange(false) || began >= next_upload) {
+    if (const MonoTime began = BootClock().Now();
+        hurry.exchange(false) || began >= std::min(next_upload, retry_at)) {
       RunOnce();
       next_upload = began + UploadInterval(config.backup.lag, BootClock().Now() - began);
     }

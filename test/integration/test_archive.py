@@ -6,9 +6,10 @@ import random
 import re
 import statistics
 import time
+from unittest import mock
 
 import procs
-from archive_case import ArchivingCluster, RestoredServer
+from archive_case import ArchivingCluster, RestoredServer, s3_server
 from base import BOUND, ClusterCase, main, say
 
 AWAY = {"faults": ["503"] * 1_000_000}
@@ -208,6 +209,21 @@ class Slow(Archive):
         self.assertEqual(backup.wait(BOUND), 0)
         self.assertIn("done.json", self.objects())
         self.check("across-a-change")
+
+
+class Retries(Archive):
+    OPTIONS = {"n": 1, "profile": "fast", "lag": "1h"}
+
+    def test_a_failed_upload_does_not_wait_for_the_next_one(self):
+        def refuse(_verb, _path):
+            raise s3_server.Refused(403, "AccessDenied")
+        m, storage = self.c.primary(), self.c.storage.storage
+        with mock.patch.object(storage, "before", refuse):
+            m.agent.terminate(20)
+            m.start_agent()
+            self.c.wait_ready(BOUND)
+            self.c.wait("the first upload fails", lambda: self.metric("mainstay_archive_failing") == 1, BOUND)
+        self.c.wait("another attempt succeeds", lambda: self.metric("mainstay_archive_failing") == 0, BOUND)
 
 
 class Clones(Archive):
