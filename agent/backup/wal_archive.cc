@@ -12,6 +12,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "agent/backup/server_logins.h"
 #include "agent/backup/worker_job.h"
 #include "agent/runtime/base/background_thread.h"
 #include "lib/backup/postgres/last_wal.h"
@@ -24,7 +25,6 @@
 #include "lib/base/result.h"
 #include "lib/base/wall_clock.h"
 #include "lib/engine/postgres/datadir/slot_plan.h"
-#include "lib/engine/postgres/sql/conninfo.h"
 #include "lib/engine/postgres/sql/names.h"
 #include "lib/engine/postgres/wal/lsn.h"
 #include "lib/store/object_store.h"
@@ -35,26 +35,6 @@ namespace {
 constexpr Duration kLeaderCheckInterval = std::chrono::seconds(1);  // whether this member is primary
 constexpr Duration kKeepWalInterval = std::chrono::seconds(5);
 constexpr Duration kKeepPatience = std::chrono::seconds(30);  // timeout of one request to the primary
-
-backup::ServerLogin Login(const PostgresqlConfig& p) {
-  return {.host = p.socket_dir, .port = p.port, .user = p.superuser, .password_file = p.password_file};
-}
-
-// The login to the primary's database; nullopt if no other member is known to be primary.
-std::optional<backup::ServerLogin> PrimaryLogin(const Config& config, const rpc::StatusView& view) {
-  const PostgresqlConfig& p = config.postgresql;
-  for (const rpc::MemberView& member : view.members) {
-    if (member.name != view.leader || member.name == view.member) continue;
-    const auto at = engine::postgres::ParseDatabaseAddress(member.db_address);
-    if (at.ok())
-      return backup::ServerLogin{.host = at->host,
-                                 .port = at->port,
-                                 .user = p.replication_role,
-                                 .password_file = p.password_file,
-                                 .tls = member.db_tls_port != 0 || config.database_tls.required};
-  }
-  return std::nullopt;
-}
 
 // The archive's slot in this member's files; on a standby, its copy.
 struct SlotCopy {
@@ -98,7 +78,8 @@ backup::WalArchiver::Options ArchiverOptions(const Config& config) {
 }
 
 struct WalArchive::Shared : BackgroundThread {
-  Shared(const Config& c, StatusSource l) : config(c), look(std::move(l)), primary(Login(c.postgresql)) {}
+  Shared(const Config& c, StatusSource l)
+      : config(c), look(std::move(l)), primary(LocalLogin(c.postgresql)) {}
 
   void Run() override;
   void Interrupt() override {
