@@ -121,11 +121,14 @@ std::string Hex(absl::string_view bytes) {
 }
 
 std::string Unhex(absl::string_view hex) {
-  // Without branches, since WAL passes through here. Letters have bit 6 set, and count from 1 in the low bits.
-  const auto digit = [](unsigned char c) { return (c & 15) + (c >> 6) * 9; };
+  // Without branches or calls, since WAL passes through here, also in unoptimised builds.
+  // Letters have bit 6 set, and count from 1 in the low bits.
   std::string out(hex.size() / 2, '\0');
-  for (size_t i = 0; i < out.size(); ++i)
-    out[i] = static_cast<char>(digit(hex[2 * i]) << 4 | digit(hex[2 * i + 1]));
+  const char* in = hex.data();
+  for (char *at = out.data(), *end = at + out.size(); at != end; ++at, in += 2) {
+    const auto high = static_cast<unsigned char>(in[0]), low = static_cast<unsigned char>(in[1]);
+    *at = static_cast<char>(((high & 15) + (high >> 6) * 9) << 4 | ((low & 15) + (low >> 6) * 9));
+  }
   return out;
 }
 
