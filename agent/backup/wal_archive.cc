@@ -282,13 +282,14 @@ void WalArchive::Shared::KeepUnarchivedWal(const rpc::StatusView& view) {
     leader.reset();
   }
   if (until.ok()) kept = RetainedWal{copy->slot.name, copy->folder, view.epoch, *until};
-  static LogLimiter limiter(std::chrono::minutes(10));
-  if (uint64_t held = 0;
-      absl::IsResourceExhausted(until.status()) && limiter.Allow(BootClock().Now(), &held)) {
+  if (until.ok() || absl::IsCancelled(until.status())) return;
+  static LogLimiter space_limiter(std::chrono::minutes(10)), other_limiter(std::chrono::minutes(10));
+  const bool no_space = absl::IsResourceExhausted(until.status());
+  if (uint64_t held = 0; (no_space ? space_limiter : other_limiter).Allow(BootClock().Now(), &held)) {
     Log(mainstay::LogLevel::kWarn, "backup",
-        "no space to keep unarchived WAL: if this member becomes primary now, the archive gets a gap; "
-        "enlarge "
-        "the volume or repair the storage",
+        no_space ? "no space to keep unarchived WAL: if this member becomes primary now, the archive gets a "
+                   "gap; enlarge the volume or repair the storage"
+                 : "could not copy unarchived WAL from the primary; the agent will retry",
         {{"error", until.status()}});
   }
 }
