@@ -99,6 +99,7 @@ void WorkJudge::Learn(const Work& sample) {
     std::vector<float>& rates = history_[i];
     if (rates.size() == kBaselineSamples) rates.erase(rates.begin());
     rates.push_back(static_cast<float>(sample.*kRates[i] / sample.seconds));
+    if (rates.size() == 1) continue;  // it may be that bulk load
     std::vector<float> sorted = rates;
     const auto middle = sorted.begin() + static_cast<std::ptrdiff_t>(sorted.size() - 1) / 2;
     std::ranges::nth_element(sorted, middle);

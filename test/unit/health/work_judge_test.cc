@@ -42,6 +42,12 @@ TEST_F(Judge, TheSampleInWhichItBeginsDoesNotSpoilAShortBaseline) {
   EXPECT_TRUE(For(20, {.succeeded = 400, .failed = 50}));
 }
 
+TEST_F(Judge, ABulkLoadInTheFirstSampleIsNoBaseline) {
+  For(4, {.succeeded = 100, .written = 1024});
+  For(4, {.succeeded = 100, .written = 80});
+  EXPECT_FALSE(For(60, {.succeeded = 120, .failed = 40, .written = 80, .failed_writes = 40}));
+}
+
 // The counts are those of Synapse, after it has created its schema and lost a privilege.
 TEST_F(Judge, ARequestOfManyTransactionsThatFailsAtItsEnd) {
   For(4, {.succeeded = 960, .written = 11900});
