@@ -15,6 +15,8 @@ constexpr int kLongestDoubt = 90;  // a streak that is no finding by then is the
 constexpr double kLeastFailures = 10;
 constexpr double kLeastSlowSessions = 3;  // fewer are a report or two
 constexpr double kLeastSlowStatements = 10;
+constexpr double kLongestUnseen =
+    13;  // seconds: three samples in a row may miss a single session's statement
 
 constexpr double Work::*kCounts[] = {
     &Work::seconds,    &Work::succeeded,     &Work::failed,       &Work::written,       &Work::slow_seconds,
@@ -99,7 +101,7 @@ void WorkJudge::Learn(const Work& sample) {
     std::vector<float>& rates = history_[i];
     if (rates.size() == kBaselineSamples) rates.erase(rates.begin());
     rates.push_back(static_cast<float>(sample.*kRates[i] / sample.seconds));
-    if (rates.size() == 1) continue;  // it may be that bulk load
+    if (rates.size() == 1 && kRates[i] == &Work::written) continue;  // it may be that bulk load
     std::vector<float> sorted = rates;
     const auto middle = sorted.begin() + static_cast<std::ptrdiff_t>(sorted.size() - 1) / 2;
     std::ranges::nth_element(sorted, middle);
@@ -130,8 +132,11 @@ void WorkJudge::Add(const Work& sample) {
   dropped_ = sample.succeeded * 2 < Usual(&Work::succeeded, sample) ||
              sample.written * 5 < Usual(&Work::written, sample);
   failing_.Add(sample, Fails(sample));
+  unseen_ = sample.regressed ? 0 : unseen_ + sample.seconds;
+  const bool regressed =
+      sample.regressed || (stalled_.total.regressed && sample.succeeded > 0 && unseen_ <= kLongestUnseen);
   // Statements of a few seconds are often seen just after their start.
-  stalled_.Add(sample, IsSlow(sample) || (sample.regressed && Collapsed(sample)) ||
+  stalled_.Add(sample, IsSlow(sample) || (regressed && Collapsed(sample)) ||
                            (stalled_.open() && sample.slow_seconds > 0 && dropped_));
   const auto lasts = [this](const Work& w) {
     return w.seconds >= kLeastStreak && w.failed >= kLeastFailures && Fails(w);

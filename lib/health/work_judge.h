@@ -83,6 +83,7 @@ class WorkJudge {
   Work usual_;                                 // their medians, for each second
   std::vector<Work> unjudged_;                 // samples that may yet become part of a finding
   Streak failing_, stalled_;
+  double unseen_ = 0;  // seconds since a sample was `regressed`
   bool dropped_ = false;
 };
 

@@ -130,6 +130,22 @@ TEST_F(Judge, OneSlowSessionCountsIfItsStatementWasQuick) {
   EXPECT_FALSE(For(600, formerly_quick)) << "a dashboard beside the usual work";
 }
 
+TEST_F(Judge, SamplesMayMissTheStatementOfASingleSlowSession) {
+  const Work seen = {.succeeded = 5, .regressed = true}, missed = {.succeeded = 5};
+  For(600, kUsual);
+  For(4, seen);
+  EXPECT_FALSE(For(60, missed)) << "one slow statement, and then a quiet time";
+  For(600, kUsual);
+  For(12, seen);
+  For(8, missed);
+  EXPECT_TRUE(For(4, seen));
+}
+
+TEST_F(Judge, OneSampleIsEnoughToSeeThatTheWorkHasHalted) {
+  For(8, kUsual);
+  EXPECT_TRUE(For(20, {.slow_seconds = 16}));
+}
+
 TEST_F(Judge, TheRowsOfTheFirstSampleDoNotDelayTheFinding) {
   For(4, {.succeeded = 10, .failed = 20, .written = 1000, .failed_writes = 20});
   EXPECT_TRUE(For(20, {.succeeded = 200, .failed = 40, .failed_writes = 40}));
