@@ -45,17 +45,18 @@ bool ExpectedUnfrozen(const Context& c, const Member& m) {
   return m.name == r.holder_name ? stays : r.HasVoter(m.name) || report.db_running;
 }
 
-// It accepted the freeze of the takeover that has just ended, so its server runs or is starting. The former
-// holder is not waited for: after a crash it may need a rewind first.
-bool StartedByFreeze(const State& s, const PeerReport& peer) {
+// After a takeover, a member whose agent answers is about to start its server. Its freeze shows nothing to the
+// contrary: a slow start outlasts that and its answer. The former holder is waited for only if it has frozen,
+// because after a crash it may need a rewind first.
+bool MayBeStarting(const State& s, const PeerReport& peer) {
   if (!s.frozen || peer.empty) return false;
-  // A switchover whose stop was not clean: that holder replays only what it wrote since its checkpoint.
-  const FreezeAnswered* its = AnswerOf(s.attempt.answers, peer.name);
-  if (peer.name == s.attempt.handed_over_by && its != nullptr && its->to_replay != 0) return true;
-  for (const FreezeAnswered& a : s.attempt.answers)
-    if (a.from == peer.name && a.promised == s.view->epoch && a.to_replay == 0) return a.frozen;
   const std::vector<HistoryEntry>& terms = s.view->history;
-  return peer.promised == s.view->epoch && terms.size() >= 2 && terms[terms.size() - 2].holder != peer.name;
+  if (terms.size() >= 2 && terms[terms.size() - 2].holder != peer.name) return true;
+  const FreezeAnswered* its = AnswerOf(s.attempt.answers, peer.name);
+  if (its == nullptr) return false;
+  // A switchover whose stop was not clean: that holder replays only what it wrote since its checkpoint.
+  if (its->to_replay != 0) return peer.name == s.attempt.handed_over_by;
+  return its->frozen && its->promised == s.view->epoch;
 }
 
 bool MayVote(const Record& r, const Member& m) {
@@ -174,9 +175,11 @@ SyncNames RunningStandbys(const Context& c) {
     // This agent has just started. If that member is still silent when the database is open, it is dropped at once.
     if (p == nullptr) out.names.push_back(m.name);
     if (p == nullptr || !PeerFresh(s, *p, c.now)) continue;
-    const bool runs = p->report.db_running || StartedByFreeze(s, p->report);
-    if (runs && !p->report.fenced && !p->report.leads && p->report.system_id == s.view->cluster_id)
-      out.names.push_back(m.name);
+    const PeerReport& report = p->report;
+    // An agent knows nothing of its data until its shim answers, and in a pod the agent starts first.
+    const bool ours = report.system_id == s.view->cluster_id, unknown = report.system_id.empty();
+    const bool runs = (ours && report.db_running) || ((ours || unknown) && MayBeStarting(s, report));
+    if (runs && !report.fenced && !report.leads) out.names.push_back(m.name);
   }
   out.k = std::min(c.set().sync_count, static_cast<int32_t>(out.names.size()));
   return out;

@@ -3,6 +3,7 @@
 
 With MAINSTAY_RELEASED_BUILD, the build folder of an earlier release, the last class runs two members on those programs."""
 import os
+import pathlib
 import unittest
 
 import procs
@@ -70,18 +71,49 @@ class Guarded(TermCase):
 
 
 class Returning(TermCase):
-    def test_commits_wait_for_a_member_that_returns_during_the_failover(self):
-        load, old = self.start_load(), self.c.primary()
+    def bring_back(self, old):
+        """One standby leaves and returns, but has not started its server. Returns it and the other standby.
+
+        The primary refuses new standbys, so that the failover begins after the agent's start however long that takes."""
         away, last = (m for m in self.c.members if m is not old)
         away.stop()
         self.c.wait("one standby votes", lambda: self.c.record()["voters"] == [last.name], BOUND)
-        old.freeze_agent()
-        old.kill_postmaster()
+        hba = pathlib.Path(old.data_dir, "pg_hba.conf")
+        hba.write_text("host all mainstay_repl all reject\nhost replication all all reject\n" + hba.read_text())
+        old.superuser("SELECT pg_reload_conf()")
         away.start()
+        self.c.wait_probes([away])
+        since = now_ns()
+
+        def heard():
+            age = next(m for m in last.status()["members"] if m["name"] == away.name)["age"]
+            return age * 1e9 < now_ns() - since
+        self.c.wait("the other standby hears its agent", heard, BOUND)
+        self.assertIsNone(away.postmaster_pid())
+        return away, last
+
+    def assert_successor_waits(self, load, old, last):
         self.assertTrue(load.wait_acked(last.name, now_ns(), 20, BOUND), self.c.describe())
         old.agent.resume()
         self.finish(load)
         self.assert_never_alone(load)
+
+    def test_commits_wait_for_a_member_that_returns_during_the_failover(self):
+        load, old = self.start_load(), self.c.primary()
+        _, last = self.bring_back(old)
+        old.freeze_agent()
+        old.kill_postmaster()
+        self.assert_successor_waits(load, old, last)
+
+    def test_commits_wait_for_a_member_whose_server_starts_too_late_for_the_freeze(self):
+        load, old = self.start_load(), self.c.primary()
+        away, last = self.bring_back(old)
+        away.pause_shim()
+        old.freeze_agent()
+        old.kill_postmaster()
+        self.c.wait("its database opens", lambda: any("open.start" in line for line in last.decisions()), BOUND)
+        away.resume_all()
+        self.assert_successor_waits(load, old, last)
 
 
 class Pair(TermCase):

@@ -143,27 +143,48 @@ TEST(TermStart, TheOnlyPossibleStandbyIsAwaitedWhileItsServerStarts) {
   EXPECT_NE(Written(Step(s, Tick{}, kNow + s.set->freeze_wait / 2)), nullptr);
 }
 
+// The standbys with which b opens when no other server runs. The others have accepted its freeze, but for `change`.
+std::vector<Name> StandbysOfOpening(const std::function<void(PeerReport&)>& change,
+                                    const std::optional<FreezeAnswered>& answer = std::nullopt) {
+  State s = AfterHandover("shutdown");
+  Edit(&s, [](Record& r) { r.history = {{4, "a", "candidate.take", 0}}; });
+  s.attempt.started = kNow - s.set->freeze_wait;
+  if (answer) s.attempt.answers.push_back(*answer);
+  for (Peer& p : s.peers) {
+    p.report.db_running = false;
+    p.report.promised = 5;
+    p.report.system_id = s.view->cluster_id;
+    change(p.report);
+  }
+  Edit(&s, [](Record& r) { r.voters = {"b"}; });
+  Result result = Step(s, Tick{}, kNow);
+  const StoreDone won{result.state.store.id, StoreOp::kUpdate, StoreOutcome::kOk, "8"};
+  result = Step(std::move(result.state), won, kNow);
+  const FenceArmed armed{result.state.permit_until, 5};
+  result = Step(std::move(result.state), armed, kNow);
+  EXPECT_EQ(result.state.engine.op, EngineOp::kPromote);
+  return result.state.engine.sync.names;
+}
+
 TEST(TermStart, CommitsWaitForAMemberThatIsStillStartingForItsFreeze) {
-  const auto standbys = [](Epoch promised) {
-    State s = AfterHandover("shutdown");
-    Edit(&s, [](Record& r) { r.history = {{4, "a", "candidate.take", 0}}; });
-    s.attempt.started = kNow - s.set->freeze_wait;
-    for (Peer& p : s.peers) {
-      p.report.db_running = false;
-      p.report.promised = promised;
-      p.report.system_id = s.view->cluster_id;
-    }
-    Edit(&s, [](Record& r) { r.voters = {"b"}; });
-    Result result = Step(s, Tick{}, kNow);
-    const StoreDone won{result.state.store.id, StoreOp::kUpdate, StoreOutcome::kOk, "8"};
-    result = Step(std::move(result.state), won, kNow);
-    const FenceArmed armed{result.state.permit_until, 5};
-    result = Step(std::move(result.state), armed, kNow);
-    EXPECT_EQ(result.state.engine.op, EngineOp::kPromote);
-    return result.state.engine.sync.names;
-  };
-  EXPECT_THAT(standbys(5), ElementsAre("c"));
-  EXPECT_THAT(standbys(4), IsEmpty()) << "it has not accepted the freeze";
+  EXPECT_THAT(StandbysOfOpening([](PeerReport&) {}), ElementsAre("c"));
+  EXPECT_THAT(StandbysOfOpening([](PeerReport& r) { r.promised = 4; }), ElementsAre("c"))
+      << "its last heartbeat is from before the freeze";
+  EXPECT_THAT(StandbysOfOpening([](PeerReport& r) { r.system_id.clear(); }), ElementsAre("c"))
+      << "its shim does not answer yet";
+}
+
+TEST(TermStart, CommitsDoNotWaitForAMemberThatCannotStream) {
+  EXPECT_THAT(StandbysOfOpening([](PeerReport& r) { r.fenced = true; }), IsEmpty());
+  EXPECT_THAT(StandbysOfOpening([](PeerReport& r) { r.empty = true; }), IsEmpty());
+  EXPECT_THAT(StandbysOfOpening([](PeerReport& r) { r.system_id = "another"; }), IsEmpty());
+}
+
+TEST(TermStart, CommitsWaitForAMemberWhoseFreezeTimedOut) {
+  FreezeAnswered late = Frozen(0);
+  late.frozen = false;
+  late.refusal = "the database does not accept connections yet";
+  EXPECT_THAT(StandbysOfOpening([](PeerReport&) {}, late), ElementsAre("c"));
 }
 
 // What opens the stopped data of `lineage` after the permission for a term that began with epoch 4 has lapsed.
