@@ -19,7 +19,7 @@ import outputs
 import pki
 import procs
 from links.wire import intermediate, issue
-from rabbit_beside import AGENT, PASSWORD, USER, Beside
+from rabbit_beside import AGENT, BUILD, PASSWORD, USER, Beside
 from rabbit_servers import Servers, sbin, wait
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -36,6 +36,9 @@ class Agent(unittest.TestCase):
         b.overrides["rabbitmq/parameters"] = {"disk_free_limit.absolute": "50MB", "vm_memory_high_watermark.absolute": "1GB",
                                               "management.tcp.ip": "127.0.0.1", "management.tcp.port": str(b.node.management_port),
                                               "ssl_options.certfile": pki.expired_secret(b.home, b.own).path("tls.crt")}
+        # Newer kernels map a whole folio of the page cache at a fault, so the RSS of the build's own file depends on who read it last.
+        copies = procs.copy_binaries(procs.find_build(BUILD), os.path.join(cls.scratch.path, "bin"))
+        b.programs = os.path.join(copies, "mainstay"), os.path.join(copies, "mainstay-shim")
         b.start()
 
     @classmethod
