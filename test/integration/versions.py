@@ -96,7 +96,7 @@ UPGRADE_TARGET = "18"  # the suite upgrade_versions takes each older PostgreSQL 
 # Versions that are supported, whether or not anybody has them ready-made: those that cannot be had are named as such.
 SERVERS = {
     "postgresql": Server("postgresql", ("13", "14", "15", "16", "17", "18", "19"), postgresql,
-                         ("faults", "admin", "durability", "dashboards_postgresql", "alerts_postgresql"), ("engine_postgres", "metrics"),
+                         ("faults", "admin", "durability", "dashboards_postgresql", "alerts_postgresql"), ("engine_postgres", "engine_postgres_rejoin", "metrics"),
                          ("backup", "local_backup", "incremental", "drill", "restore_in_place", "source", "source_plain", "import_versions",
                           "upgrade_versions"),
                          ("faults", "Faults.test_kill_postmaster", "Faults.test_kill_all"), system_servers.PG_MAJOR),
