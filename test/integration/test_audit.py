@@ -19,6 +19,7 @@ import procs
 from audit_case import ADMINISTRATOR, AUDITED, PGAUDIT, AuditCluster, Case, Page
 from base import BOUND, KEEP, main, say
 from harness import PG_BIN, Failure
+from memory_peak import AllocatedPeak
 from procs import now_ns
 
 
@@ -281,15 +282,15 @@ class DatabaseLog(Case):
             self.assertLess(max(map(len, joined)), outputs.LIMIT)  # never split in the first place
 
     def long_line(self, p):
-        before = procs.reset_peak_kib(p.agent.pid)
-        # 10 MB in one statement, while another session logs, too.
-        p.superuser("DO $$ BEGIN RAISE LOG 'begin%end', repeat('y', 10485760); END $$")
-        big = self.logged(p, "beginyyy")
-        self.assertTrue(big["truncated"])
-        self.assertGreater(big["bytes"], 10 << 20)
-        p.superuser("DO $$ BEGIN RAISE LOG 'after the long line'; END $$")
-        self.logged(p, "after the long line")
-        self.assertLess(procs.peak_kib(p.agent.pid) - before, 2 * 1024, "the agent held the line")
+        with AllocatedPeak(p.agent.pid) as peak:
+            # 10 MB in one statement, while another session logs, too.
+            p.superuser("DO $$ BEGIN RAISE LOG 'begin%end', repeat('y', 10485760); END $$")
+            big = self.logged(p, "beginyyy")
+            self.assertTrue(big["truncated"])
+            self.assertGreater(big["bytes"], 10 << 20)
+            p.superuser("DO $$ BEGIN RAISE LOG 'after the long line'; END $$")
+            self.logged(p, "after the long line")
+        self.assertLess(peak.growth_kib, 2 * 1024, "the agent held the line")
         if not procs.unoptimised():  # whose code alone is larger
             self.assertLess(procs.rss_kib(p.agent.pid), 28 * 1024)
 
