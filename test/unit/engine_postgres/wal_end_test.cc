@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <cstring>
 #include <map>
@@ -189,10 +190,12 @@ TEST_F(WalEndTest, AStaleRecordBehindTheHeaderOfTheLastFile) {
   const uint64_t earlier = wal.Add(50);
   wal.Fill(4 * kSegment - 10'000);
   const Wal before = wal;
-  for (size_t body = kSegment; wal.at() != 5 * kSegment; body += 8) {
+  for (size_t body = kSegment; wal.at() < 5 * kSegment;) {
     wal = before;
     wal.Add(body);
+    body += std::max<size_t>(8, (5 * kSegment - wal.at()) / 16 * 8);  // half: page headers take room too
   }
+  ASSERT_EQ(wal.at(), 5 * kSegment);
   wal.Add(50);
   wal.files[5].replace(40, 80, wal.files[3].substr(earlier % kSegment, 80));
   Save(wal);
