@@ -77,6 +77,14 @@ class Logins(WitnessCase):
             self.green()
             self.assertEqual([m.postmaster_pid() for m in self.c.members], before, catalog)
 
+    def test_checks_that_every_probe_skips_are_reported(self):
+        self.primary.superuser("ALTER ROLE app SUPERUSER")
+        with self.transaction(self.primary, "LOCK pg_stat_replication", dbname="postgres"):
+            for problem in ("restart-pending-unchecked", "restart-due-unchecked"):
+                self.reported(self.primary, problem, "an earlier query of the agent has not returned")
+        self.green()
+        self.assertIs(self.c.primary(), self.primary)
+
     def test_a_primary_hands_over_only_to_a_standby_that_does_better(self):
         file = self.primary.superuser("SELECT format('base/%s/PG_VERSION', oid) FROM pg_database WHERE datname = 'app'")
         self.c.standbys_have(self.primary)

@@ -45,6 +45,14 @@ constexpr char kRefusedHba[] =
     "SELECT line_number, COALESCE(error, 'an option is invalid; the server logs which')"
     " FROM pg_catalog.pg_hba_file_rules WHERE error IS NOT NULL OR type IS NULL ORDER BY 1 LIMIT 50";
 
+// A statement that timed out or was cancelled occupies the connection, so the check waits for the next probe.
+// That counts as a failed attempt, so that `status` shows a check that is skipped in every probe.
+bool SkipIfBusy(const Connection& probe, const problem::Kind& unchecked, StatusBoard* board) {
+  if (!probe.busy()) return false;
+  board->Track(unchecked, absl::UnavailableError("an earlier query of the agent has not returned"));
+  return true;
+}
+
 }  // namespace
 
 SettingsReview::SettingsReview(const Instance& instance, SettingsGuard& guard, ControlSession& control,
@@ -165,8 +173,8 @@ absl::Status SettingsReview::ReadMinimums(Connection* probe, bool standby, bool 
 
 void SettingsReview::CheckMinimums(Connection* probe, bool standby, Details* details, MonoTime deadline) {
   const MonoTime now = BootClock().Now();
-  // A statement that timed out or was cancelled occupies the connection until the next probe.
-  if (!probe->busy() && now - minimums_checked_ >= (details->replay_paused ? seconds(2) : seconds(15))) {
+  const bool due = now - minimums_checked_ >= (details->replay_paused ? seconds(2) : seconds(15));
+  if (due && !SkipIfBusy(*probe, problem::kRestartUnchecked, &board_)) {
     minimums_checked_ = now;
     const absl::Status read = ReadMinimums(probe, standby, details->replay_paused, deadline);
     board_.Track(problem::kRestartUnchecked, read);
@@ -317,7 +325,7 @@ void SettingsReview::ReviewIfDue(const election::DbReport& report, MonoTime dead
 
 void SettingsReview::ReadPending(Connection* probe, MonoTime deadline, Details* details) {
   const MonoTime now = BootClock().Now();
-  if (now < next_pending_ || probe->busy()) {
+  if (now < next_pending_ || SkipIfBusy(*probe, problem::kPendingUnchecked, &board_)) {
     details->pending_restart = board_.PendingRestart();
     return;
   }
