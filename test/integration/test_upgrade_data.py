@@ -118,8 +118,12 @@ class Writers(UpgradeCase):
         c.upgrade()
         primary, held = c.primary(), c.held()
         (upgraded,) = (m for m in c.members if m not in (primary, held))
+
+        def status_says(words):
+            c.wait(f"the status says '{words}'", lambda: words in " ".join(primary.ctl("status", check=False).stdout.split()), 60, 0.5)
+        status_says("is possible for another")  # until its next probe, the primary has not seen the standby stream
         upgraded.kill_all()
-        c.wait("the status tells", lambda: "stays possible while" in " ".join(primary.ctl("status", check=False).stdout.split()), 60, 0.5)
+        status_says("stays possible while")
         self.assert_refused(c, "--finish", because=f"no upgraded standby streams.*durability guarded` and `mainstay forget {upgraded.name}`")
         for command in (("durability", "guarded"), ("forget", upgraded.name), ("upgrade", "--finish")):
             c.ask(*command)
