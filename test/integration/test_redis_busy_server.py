@@ -93,7 +93,7 @@ class Trouble(RedisCase):
         for which in ("WRITE", "ALL"):
             p = self.c.wait_ready(BOUND)
             epoch, pid = p.status()["epoch"], p.server_pid()
-            self.root(p, "CLIENT", "PAUSE", "9000", which)
+            self.root(p, "CLIENT", "PAUSE", "16000", which)  # it must outlast the call of `status` below
             self.stays(p, 8, epoch)
             self.assertIn("CLIENT PAUSE", p.ctl("status").stdout)
             self.c.wait("writes", lambda p=p: answer(p, "SET", "x", "1") == "OK", BOUND)
