@@ -150,13 +150,17 @@ class Alone(UpgradeCase):
         (m,) = c.begin().members
         self.assert_refused(c, because="refuses pg_hba.conf: line .*Correct postgresql.hba")
 
-        def reload(value):
+        def configure(value):
             c.overrides["postgresql/hba"] = [line + value]
             m.write_config()
-            return m.ctl("reload", m.name, check=False)
-        self.assertEqual(reload("verify-ca").returncode, 0)
+        configure("verify-ca")
+        m.ctl("reload", m.name)
         c.upgrade()
-        refused = reload("1")
+        # The agent also notices the file by itself. pg_hba.conf has the new line while it is tried, so let that end first.
+        refusals = m.logged("warn admin: postgresql.hba")
+        configure("1")
+        c.wait("the agent has tried the line", lambda: m.logged("warn admin: postgresql.hba") > refusals, 60)
+        refused = m.ctl("reload", m.name, check=False)
         self.assertRegex(" ".join((refused.stdout + refused.stderr).split()), "clientcert=.* is refused by PostgreSQL .* The former lines stay in force")
         self.assertEqual(m.superuser("SELECT count(*) FROM pg_hba_file_rules WHERE address = '192.0.2.0' AND error IS NULL"), "1")
 
