@@ -16,6 +16,7 @@
 
 #include "lib/lease/elector.h"
 #include "lib/lease/file_store.h"
+#include "test/unit/lease/tmpfs.h"
 
 namespace mainstay::lease {
 
@@ -50,7 +51,7 @@ namespace {
 class ElectorProcesses : public ::testing::Test {
  protected:
   void SetUp() override {
-    std::string pattern = ::testing::TempDir() + "mainstay_electors_XXXXXX";
+    std::string pattern = kTmpfsTemplate;
     ASSERT_NE(mkdtemp(pattern.data()), nullptr);
     dir_ = pattern;
     for (const char* name : {"a", "b", "c"}) StartOne(name);

@@ -18,6 +18,7 @@
 #include "lib/lease/fault_store.h"
 #include "lib/lease/file_store.h"
 #include "lib/lease/memory_store.h"
+#include "test/unit/lease/tmpfs.h"
 #include "test/waits.h"
 
 namespace mainstay::lease {
@@ -93,10 +94,12 @@ TEST(ElectorInvariants, AViolationEndsTheTermAndIsAnError) {
   EXPECT_FALSE(loop.Stop(5s)) << "the lock is left to run out";
 }
 
+constexpr Duration kLongLease = 6s;
+
 class ElectorTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    std::string pattern = ::testing::TempDir() + "mainstay_elector_XXXXXX";
+    std::string pattern = kTmpfsTemplate;
     ASSERT_NE(mkdtemp(pattern.data()), nullptr);
     dir_ = pattern;
     for (const char* name : {"a", "b", "c"})
@@ -129,6 +132,13 @@ class ElectorTest : public ::testing::Test {
     for (const auto& m : members_) m->Start();
     running_ = true;
   }
+  // For tests that a stall of the machine must not decide.
+  void UseLongLease() {
+    for (const auto& m : members_) {
+      m->options.lease = kLongLease;
+      m->options.validity = 4s;
+    }
+  }
   // Waits until somebody (but `except`) may act.
   Member* WaitLeader(Duration patience, const Member* except = nullptr) {
     for (const MonoTime end = BootClock().Now() + patience; BootClock().Now() < end;
@@ -154,13 +164,14 @@ class ElectorTest : public ::testing::Test {
 };
 
 TEST_F(ElectorTest, OneLeadsAndKeepsLeading) {
+  UseLongLease();
   StartAll();
-  Member* leader = WaitLeader(5s);
+  Member* leader = WaitLeader(30s);
   ASSERT_NE(leader, nullptr);
   ASSERT_TRUE(Eventually([&] { return leader->last_epoch != 0; }));  // on_started comes after MayAct
   const int64_t epoch = leader->last_epoch;
   EXPECT_GE(epoch, 1);
-  std::this_thread::sleep_for(1500ms);
+  std::this_thread::sleep_for(kLongLease + 1s);
   EXPECT_TRUE(leader->elector->MayAct());
   EXPECT_EQ(leader->last_epoch, epoch);
   EXPECT_EQ(leader->started, 1);
@@ -175,11 +186,7 @@ TEST_F(ElectorTest, OneLeadsAndKeepsLeading) {
 }
 
 TEST_F(ElectorTest, StopHandsOverAtOnceUnderAHigherEpoch) {
-  // So long that a slow machine's handover is told from waiting for the lease.
-  for (const auto& m : members_) {
-    m->options.lease = 6s;
-    m->options.validity = 4s;
-  }
+  UseLongLease();  // so that a slow machine's handover is told from waiting for the lease
   StartAll();
   Member* leader = WaitLeader(30s);
   ASSERT_NE(leader, nullptr);
@@ -249,7 +256,7 @@ TEST_F(ElectorTest, UnderFaultsAtMostOneActsAndSomebodyDoes) {
 }
 
 TEST(ElectorLife, DistinguishesDuplicateNameFromEarlierRun) {
-  std::string dir = ::testing::TempDir() + "mainstay_elector_XXXXXX";
+  std::string dir = kTmpfsTemplate;
   ASSERT_NE(mkdtemp(dir.data()), nullptr);
   const auto until = [](const auto& reached) { return Eventually(reached, 5s); };
   {
@@ -268,7 +275,7 @@ TEST(ElectorLife, DistinguishesDuplicateNameFromEarlierRun) {
 }
 
 TEST(ElectorLife, ANewcomerThatRecreatesTheLockDoesNotLowerTheEpoch) {
-  std::string dir = ::testing::TempDir() + "mainstay_elector_XXXXXX";
+  std::string dir = kTmpfsTemplate;
   ASSERT_NE(mkdtemp(dir.data()), nullptr);
   {
     Member first("a", *FileStore::Open(dir)), second("b", *FileStore::Open(dir));
