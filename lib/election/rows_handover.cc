@@ -1,6 +1,7 @@
 // Switchover, and the clean handover of a primary that shuts down or is fenced
 // (rows switchover.*, handover.*).
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <utility>
 #include <vector>
@@ -105,12 +106,24 @@ static bool SwitchoverNotBegun(const State& s) {
   return AdminIs(s, AdminKind::kSwitchover) && !s.admin->handed_over;
 }
 
+// A replica that runs may be between two connections: the primary itself ends WAL senders when it changes the
+// sync set. This is how long it gets to stream again.
+static constexpr Duration kReconnectTimeout = std::chrono::seconds(1);
+
+static bool TargetMayReconnect(const Context& c) {
+  const State& s = c.s;
+  if (s.db.at >= s.admin->since + kReconnectTimeout) return false;
+  return std::ranges::any_of(s.peers, [&](const Peer& p) {
+    return (s.admin->target.empty() || p.report.name == s.admin->target) && PeerFresh(s, p, c.now);
+  });
+}
+
 bool SwitchoverImpossible(const Context& c) {
   const State& s = c.s;
   if (!SwitchoverNotBegun(s) || !c.set().database) return false;
   if (s.admin->undoes) return s.view->upgrade.held != s.admin->target;
   // Do not refuse on a probe from before the request: the target may have joined since.
-  if (s.db.at < s.admin->since) return false;
+  if (s.db.at < s.admin->since || TargetMayReconnect(c)) return false;
   return s.admin->target.empty() ? BestSuccessor(c, false).empty() : !StandbyStreams(s, s.admin->target);
 }
 

@@ -172,6 +172,50 @@ TEST(Handover, ASwitchoverPrefersTheStandbyThatKeepsTheLogicalSlots) {
   EXPECT_EQ(outcome(std::nullopt, 1), "a loses 0");  // an older agent
 }
 
+// A switchover was asked for while c, the only replica, does not stream. The primary has looked once since.
+struct TargetDisconnected {
+  TargetDisconnected(const Name& target, bool agent_answers) : answers(agent_answers) {
+    auto record = std::make_shared<Record>(*s.view);
+    record->members.emplace_back().name = "c";
+    s.view = record;
+    Probe(kNow, false);
+    decided += Settle(&s, AdminAsked{"r1", AdminKind::kSwitchover, target, false, kAsync}, kNow);
+    Probe(kNow + std::chrono::milliseconds(50), false);
+  }
+  void Probe(MonoTime at, bool streams) {
+    PeerReport c;
+    c.name = c.self.name = "c";
+    c.can_vote = streams;
+    c.record_epoch = s.view->epoch;
+    if (answers) decided += Settle(&s, c, at);
+    DbReport report = s.db;
+    report.at = at;
+    report.standbys = {{"c", streams, 1000}};
+    decided += Settle(&s, report, at);
+  }
+  bool answers;
+  State s = MakePrimary(kAsync, std::nullopt);
+  std::string decided;
+};
+
+TEST(Handover, ATargetThatReconnectsIsWaitedFor) {
+  for (const char* target : {"c", ""}) {
+    TargetDisconnected t(target, true);
+    t.Probe(kNow + std::chrono::milliseconds(300), true);
+    EXPECT_THAT(t.decided, HasSubstr("handover.start")) << target;
+  }
+}
+
+TEST(Handover, ATargetThatDoesNotReconnectIsRefused) {
+  TargetDisconnected t("c", true);
+  t.Probe(kNow + seconds(1), false);
+  EXPECT_THAT(t.decided, HasSubstr("switchover.refuse"));
+}
+
+TEST(Handover, ATargetWhoseAgentIsGoneIsRefusedAtOnce) {
+  EXPECT_THAT(TargetDisconnected("c", false).decided, HasSubstr("switchover.refuse"));
+}
+
 TEST(Handover, ACancelledRestoreIsNotResumedByALaterSwitchover) {
   State s = MakePrimary(kAsync, std::nullopt);
   s = Step(std::move(s), AdminAsked{"r1", AdminKind::kRestore, "", false, kAsync}, kNow).state;
