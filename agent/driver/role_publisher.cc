@@ -153,22 +153,25 @@ struct LabelPublisher::Shared {
     return status;
   }
 
-  // Tried once: if it fails, the labels move the Service.
-  void PinService(std::unique_lock<std::mutex>& lock) {
-    if (!std::exchange(pin, false) || label != election::Role::kPrimary) return;
+  // Tried once: if it fails, the labels move the Service. Returns whether the pin may have been set. After a
+  // timeout it may, and ending it at once could bring the former primary back into the Service.
+  bool PinService(std::unique_lock<std::mutex>& lock) {
+    if (!std::exchange(pin, false) || label != election::Role::kPrimary) return false;
     lock.unlock();
-    const absl::Status status = api->PinService(BootClock().Now() + options.pin_timeout);
+    const MonoTime deadline = BootClock().Now() + options.pin_timeout;
+    const absl::Status status = api->PinService(deadline);
+    const bool refused = !status.ok() && BootClock().Now() < deadline;
     lock.lock();
     pinned = pinned || !absl::IsPermissionDenied(status);
     if (status.ok()) {
       wake.wait_for(lock, options.pin_lead, [this] { return stopping; });
-      unpin_at = BootClock().Now() + options.pin_hold;
     } else {
       Log(LogLevel::kWarn, "kubernetes",
           "the primary's Service could not be moved in one step: clients may wait a second longer",
           {{"error", status}});
     }
-    unpin = !status.ok();  // the former primary's pin may be in the way
+    unpin = refused;  // the former primary's pin may be in the way
+    return !refused;
   }
   absl::Status UnpinService(std::unique_lock<std::mutex>& lock) {
     if (!std::exchange(unpin, false)) return absl::OkStatus();
@@ -208,13 +211,14 @@ struct LabelPublisher::Shared {
   // rejects clients at once: every other attempt succeeds. An unresponsive one would make them wait.
   absl::Status Round(std::unique_lock<std::mutex>& lock) {
     absl::Status worst;
-    PinService(lock);
+    const bool hold_pin = PinService(lock);
     if (own_first) worst.Update(SetOwnLabel(lock));
     const std::vector<PodLabel> taken = off;
     for (size_t i = 0; i < std::max<size_t>(taken.size(), 1); ++i) {
       if (i < taken.size()) worst.Update(RemoveRoleLabel(lock, taken[i]));
       if (i == 0) worst.Update(SetOwnLabel(lock));
     }
+    if (hold_pin) unpin_at = BootClock().Now() + options.pin_hold;
     worst.Update(UnpinService(lock));
     if (repair_at == MonoTime::Never()) problem = std::string(worst.message());
     if (std::exchange(touch, false)) {

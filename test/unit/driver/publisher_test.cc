@@ -31,6 +31,7 @@ struct World {
   std::string forbidden;  // a pod that answers 403
   std::string pinned;     // the pod that the Service selects by name
   bool forbid_once_pinned = false;
+  bool pin_times_out = false;  // the pin is set, but its answer does not come
   Duration grace{};
   int reads = 0, looks = 0;  // at the API server, and at the file
   bool hangs = false;        // removals get no answer
@@ -77,13 +78,15 @@ class FakePods : public PodApi {
     if (world_->labels[pod] == role) world_->labels[pod].clear();
     return absl::OkStatus();
   }
-  absl::Status PinService(MonoTime) override {
+  absl::Status PinService(MonoTime deadline) override {
     std::lock_guard<std::mutex> lock(world_->mutex);
     if (!Called("service", "=pg-0")) return Refusal();
     if (!world_->pinned.empty()) return absl::UnavailableError("HTTP 422");
     world_->pinned = "pg-0";
     if (world_->forbid_once_pinned) world_->forbidden = "service";
-    return absl::OkStatus();
+    if (!world_->pin_times_out) return absl::OkStatus();
+    while (BootClock().Now() < deadline) std::this_thread::sleep_for(1ms);
+    return absl::UnavailableError("no answer");
   }
   absl::Status UnpinService(MonoTime) override {
     std::lock_guard<std::mutex> lock(world_->mutex);
@@ -175,8 +178,30 @@ TEST_F(Publisher, TheServiceIsPinnedWhileTheLabelsChange) {
   EXPECT_THAT(world_->calls, ElementsAre("service=pg-0", "pg-0=primary", "pg-1-?primary", "service=label"));
 }
 
+TEST_F(Publisher, APinWhoseRequestTimedOutIsHeldToo) {
+  Make({.self = "", .pins_service = true, .pin_timeout = 1ms, .pin_hold = 1h});
+  world_->pin_times_out = true;
+  publisher_->Opening({"pg-1"}, true);
+  publisher_->Warn("Marker", "Events are posted last in a round");
+  ASSERT_TRUE(world_->Wait([&] { return !world_->events.empty(); }));
+  EXPECT_THAT(world_->calls, ElementsAre("service=pg-0", "pg-0=primary", "pg-1-?primary"));
+}
+
+TEST_F(Publisher, ThePinIsHeldFromWhenTheLabelsHaveChanged) {
+  constexpr Duration kHold = 100ms;
+  Make({.self = "", .pins_service = true, .pin_lead = 1ms, .pin_hold = kHold});
+  world_->hangs = true;
+  publisher_->Opening({"pg-1"}, true);
+  ASSERT_TRUE(world_->Wait([&] { return world_->calls.size() == 3; }));
+  std::this_thread::sleep_for(2 * kHold);
+  const MonoTime changed = BootClock().Now();
+  world_->Do([&] { world_->hangs = false; });
+  ASSERT_TRUE(world_->Wait([&] { return world_->pinned.empty(); }));
+  EXPECT_GE(BootClock().Now() - changed, kHold);
+}
+
 TEST_F(Publisher, ThePinOfAFormerPrimaryEndsAsSoonAsTheLabelsAreRight) {
-  Make({.self = "", .pins_service = true, .pin_hold = 1h});
+  Make({.self = "", .pins_service = true, .pin_timeout = 1h, .pin_hold = 1h});
   world_->pinned = "pg-1";
   publisher_->Opening({"pg-1"}, false);
   ASSERT_TRUE(world_->Wait([&] { return world_->pinned.empty(); }));
