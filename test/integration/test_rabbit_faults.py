@@ -37,7 +37,7 @@ class Faults(unittest.TestCase):
         cls.agents.start()
         cls.agents.wait_healthy()
         cls.lock = pathlib.Path(cls.pods[0].overrides["election/path"])
-        cls.id = cls.plan()["cluster_id"]
+        cls.cluster_id = cls.plan()["cluster_id"]
         cls.load = Load(cls.agents.addresses(), where=cls.agents.switch.pid)
         cls.addClassCleanup(cls.load.close)
 
@@ -52,7 +52,7 @@ class Faults(unittest.TestCase):
     def enrolled(self):
         """The members that the plan has as such, and whose disks name this cluster."""
         members = {entry["name"] for entry in self.plan().get("members", []) if entry["state"] == "member"}
-        return [p for p in self.pods if p.name in members and json.loads(pathlib.Path(p.data + ".mainstay").read_text())["marker"] == self.id]
+        return [p for p in self.pods if p.name in members and json.loads(pathlib.Path(p.data + ".mainstay").read_text())["marker"] == self.cluster_id]
 
     def replicas(self):
         """Of each quorum queue."""
@@ -81,7 +81,7 @@ class Faults(unittest.TestCase):
         wait("messages are confirmed", lambda: self.load.account()["confirmed"] > before + 20, 60)
         a = self.load.account()
         print(f"{self._testMethodName}: healthy after {took:.1f} s; without a confirm {a['longest_gap']} s, without a message {a['consumer_gap']} s", flush=True)
-        self.assertEqual({self.plan()["cluster_id"], *(p.status()["broker"].get("cluster_id") for p in self.pods)}, {self.id}, "another cluster")
+        self.assertEqual({self.plan()["cluster_id"], *(p.status()["broker"].get("cluster_id") for p in self.pods)}, {self.cluster_id}, "another cluster")
         self.assertEqual([len(self.agents.logged(row)) for row in ("found.propose", "start.found", "found.done")], [1, 1, 1], "bootstrapped once")
 
     def more(self, row):
@@ -204,7 +204,7 @@ class Faults(unittest.TestCase):
             for name in ("lock.json", "memory/lock.json"):
                 (self.lock / name).unlink(missing_ok=True)
         delete()
-        wait("on record again", lambda: self.more("adopt") == 1 and self.plan().get("cluster_id") == self.id, 60)
+        wait("on record again", lambda: self.more("adopt") == 1 and self.plan().get("cluster_id") == self.cluster_id, 60)
         self.agents.lose_disk(self.pods[1])
         time.sleep(1)
         delete()
