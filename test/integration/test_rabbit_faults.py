@@ -251,6 +251,12 @@ class Faults(unittest.TestCase):
         lead, others = self.leader()
         self.cut([(lead, o) for o in others] + [(o, lead) for o in others])
 
+    def test_10a_the_publishers_member_cut_off_from_both(self):
+        """The publisher waits for a confirm, which has no timeout, until that member closes its connection."""
+        alone = self.pods[self.agents.addresses().index(self.load.account()["publisher_at"])]
+        others = [p for p in self.pods if p is not alone]
+        self.cut([(alone, o) for o in others] + [(o, alone) for o in others])
+
     def test_11_two_members_do_not_see_each_other(self):
         """Both pause until they do, and the third is alone: RabbitMQ's own way with such a cut. Nobody serves; nothing is lost."""
         lead, others = self.leader()

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
-"""Non-durable queues of a node that is dead or cut off hold up nobody: docs/RABBITMQ.md, Network partitions."""
+"""A node that is dead or cut off holds up nobody, by its non-durable queues or its connections: docs/RABBITMQ.md, Network partitions."""
 import contextlib
 import os
 import signal
+import threading
 import time
 import unittest
 
@@ -104,6 +105,37 @@ class TransientQueues(unittest.TestCase):
         self.assertEqual(successor.basic_get("own-cut")[2], b"event", "the new queue of that name stays")
         self.assertTrue(self.confirmed(self.subscribe(self.c, "own-again", exclusive=True)))
         self.assertNotIn("Restarting crashed queue", self.c.tail(1 << 20))
+
+    def test_the_clients_that_a_node_cannot_serve_while_it_is_cut_off_are_disconnected(self):
+        publisher, local = self.channel(self.c), self.subscribe(self.c, "local", durable=True)
+        consumers = {kind: self.channel(self.c) for kind in ("quorum", "stream")}
+        for kind, consumer in consumers.items():
+            consumer.queue_declare(kind, durable=True, arguments={"x-queue-type": kind})
+            consumer.basic_qos(prefetch_count=1)
+            consumer.basic_consume(kind, lambda *_: None)
+        elsewhere, bystander = self.channel(self.a), self.channel(self.c)
+        for channel in (publisher, publisher.connection.channel(), elsewhere):
+            channel.basic_publish("", "quorum", b"before")
+        bystander.queue_declare("single", durable=True, arguments={
+            "x-queue-type": "quorum", "x-quorum-initial-group-size": 1, "x-queue-leader-locator": "client-local"})
+        self.addCleanup(bystander.queue_delete, "single")  # or its node could not stop
+        self.addCleanup(self.agents.wait_healthy)
+        self.addCleanup(self.agents.mend)
+        bystander.basic_consume("single", lambda *_: None)
+        self.assertTrue(self.confirmed(local))
+        self.cut_off(self.c)
+        closed = pika.exceptions.ConnectionClosedByBroker, "cut off from the majority"
+        for client in (publisher, *consumers.values()):
+            with self.assertRaisesRegex(*closed):
+                client.connection.sleep(2 * BOUND)
+        timeout = threading.Timer(BOUND, self.agents.mend)  # pika's wait for a confirm has none
+        self.addCleanup(timeout.cancel)
+        timeout.start()
+        with contextlib.suppress(closed[0]):  # before 4.3 RabbitMQ withholds this confirm, although the queue is on that node
+            self.assertTrue(self.confirmed(local))
+        self.assertTrue(timeout.is_alive(), "neither confirmed nor disconnected during the partition")
+        self.assertEqual(bystander.basic_get("local")[2], b"event", "whom the node can serve stays")
+        elsewhere.basic_publish("", "quorum", b"after")
 
     def test_a_consumer_is_told_if_the_returning_node_deletes_its_new_queue(self):
         self.subscribe(self.c, "own-shared", auto_delete=True)

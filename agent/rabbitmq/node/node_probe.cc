@@ -46,6 +46,7 @@ NodeProbe::NodeProbe(const erlang::ClientOptions& options, const RabbitmqConfig&
       queues_(&client_),
       flow_(&client_, config.probe_vhost),
       transient_(&client_),
+      minority_(&client_, node_),
       upgrade_(&client_),
       tls_(&client_),
       links_(&client_, config) {}
@@ -60,6 +61,7 @@ absl::Status NodeProbe::Reach() {
   queues_.Reset();
   flow_.Reset();
   transient_.Reset();
+  minority_.Reset();
   upgrade_.Reset();
   tls_.Reset();
   links_.Reset();
@@ -85,6 +87,9 @@ ProbeResult NodeProbe::Poll(bool all) {
     out.incomplete.Update(cookie_.Keep(out.full));
     if (out.connected)
       out.incomplete.Update(links_.Poll(*out.connected, out.members ? &out.members->all : nullptr));
+    if (out.khepri && out.members)
+      minority_.SetMembers(*out.khepri ? out.members->all : std::vector<std::string>());
+    if (serving_ && out.connected) out.incomplete.Update(minority_.Poll(*out.connected, out.began));
     Inspect(&out);
     if (out.inspection) out.audit_vhost_deleted = IfKnown(CheckAuditVhostDeleted(&client_, config_), &out);
     if (serving_) {

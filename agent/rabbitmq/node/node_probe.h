@@ -16,6 +16,7 @@
 #include "agent/rabbitmq/node/cookie_keeper.h"
 #include "agent/rabbitmq/node/flow_check.h"
 #include "agent/rabbitmq/node/full_volume.h"
+#include "agent/rabbitmq/node/minority_clients.h"
 #include "agent/rabbitmq/node/queue_check.h"
 #include "agent/rabbitmq/node/storage_check.h"
 #include "agent/rabbitmq/node/tls_listeners.h"
@@ -82,6 +83,7 @@ class NodeProbe {
   QueueCheck queues_;
   FlowCheck flow_;
   TransientQueues transient_;
+  MinorityClients minority_;
   rabbitmq::UpgradeCheck upgrade_;
   TlsListeners tls_;
   BrokerLinks links_;
