@@ -110,21 +110,21 @@ static bool SwitchoverNotBegun(const State& s) {
 // sync set. This is how long it gets to stream again.
 static constexpr Duration kReconnectTimeout = std::chrono::seconds(1);
 
-static bool TargetMayReconnect(const Context& c) {
-  const State& s = c.s;
-  if (s.db.at >= s.admin->since + kReconnectTimeout) return false;
-  return std::ranges::any_of(s.peers, [&](const Peer& p) {
-    return (s.admin->target.empty() || p.report.name == s.admin->target) && PeerFresh(s, p, c.now);
+static bool TargetMayReconnect(const Context& c, const PendingAdmin& admin) {
+  if (c.s.db.at >= admin.since + kReconnectTimeout) return false;
+  return std::ranges::any_of(c.s.peers, [&](const Peer& p) {
+    return (admin.target.empty() || p.report.name == admin.target) && PeerFresh(c.s, p, c.now);
   });
 }
 
 bool SwitchoverImpossible(const Context& c) {
   const State& s = c.s;
-  if (!SwitchoverNotBegun(s) || !c.set().database) return false;
-  if (s.admin->undoes) return s.view->upgrade.held != s.admin->target;
+  if (!s.admin || !SwitchoverNotBegun(s) || !c.set().database) return false;
+  const PendingAdmin& admin = *s.admin;
+  if (admin.undoes) return s.view->upgrade.held != admin.target;
   // Do not refuse on a probe from before the request: the target may have joined since.
-  if (s.db.at < s.admin->since || TargetMayReconnect(c)) return false;
-  return s.admin->target.empty() ? BestSuccessor(c, false).empty() : !StandbyStreams(s, s.admin->target);
+  if (s.db.at < admin.since || TargetMayReconnect(c, admin)) return false;
+  return admin.target.empty() ? BestSuccessor(c, false).empty() : !StandbyStreams(s, admin.target);
 }
 
 void ActRefuseSwitchover(Context& c) {
