@@ -123,6 +123,21 @@ class RabbitCluster(unittest.TestCase):
             self.assertEqual((q["online"], q["unknown"]), (self.names[:2], [self.names[2]]), q)
         self.assertEqual(len(self.a.get("critical")), QUEUES)
 
+    def test_a_drain_is_undone_while_another_member_is_down(self):
+        """The drain stops a leader, and without a quorum no other is elected: RabbitMQ's own revive would leave that replica stopped."""
+        queue = self.queues()[0]
+        at = self.names.index(queue["leader"])
+        drained, dead = (self.a, self.b, self.c)[at], self.nodes[at - 1]
+        alive = [name for name in self.names if name != dead.name]
+        dead.kill()
+        wait("the others know", lambda: drained.get("members")["running"] == alive)
+        drained.ask("drain")  # from 3.13 on it outlasts the call, waiting for that election
+        wait("the leader is stopped", lambda: self.nodes[at].eval(f"whereis('%2F_{queue['name']}').").strip() == "undefined")
+        wait("revived", lambda: drained.ask("revive")["ok"], 60)
+        for _ in range(2):
+            wait("every queue has a quorum", lambda: all(q["online"] == alive and q["leader"] in alive for q in self.queues(drained)), 60)
+            time.sleep(3)  # a drain that went on would now stop the followers
+
     def cookies(self, cookie):
         """What the third takes for the cookie of the two others; with another than theirs it also drops them. Both in one breath: a cut
         to one of them alone makes RabbitMQ cut itself off from everybody."""

@@ -63,7 +63,7 @@ class Faults(unittest.TestCase):
         for p in self.pods if KEEP and has_failed(self) else ():
             to = pathlib.Path(KEEP, self.id(), p.name)
             to.mkdir(parents=True, exist_ok=True)
-            for path in filter(os.path.exists, (p.agent_log, p.shim_log, p.node.log)):
+            for path in filter(os.path.exists, (p.agent_log, p.shim_log, p.out)):
                 shutil.copy(path, to)
 
     def setUp(self):

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "lib/base/result.h"
 #include "lib/rabbitmq/control/budget.h"
+#include "lib/rabbitmq/control/evaluate.h"
 
 namespace mainstay::rabbitmq {
 namespace {
@@ -14,6 +15,23 @@ using erlang::Term;
 
 constexpr char kActingUser[] = "mainstay";  // in the broker's events
 constexpr int64_t kShortageMs = 500;
+
+// A drain stops the queues' leaders, waits for their successors, and then stops the followers. If another member is
+// down, no successor is elected. The drain then outlasts the call, and would stop the followers after a revive, so the
+// revive ends it first. RabbitMQ's revive starts only followers, so the leaders on record are started here.
+constexpr char kSetDraining[] = R"erlang(
+case {Drain, whereis(mainstay_drain)} of
+  {true, undefined} ->
+    register(mainstay_drain, self()),
+    try rabbit_maintenance:drain() after unregister(mainstay_drain) end;
+  {true, _} -> ok;
+  {false, Running} ->
+    [begin Ended = monitor(process, Running), exit(Running, kill), receive {'DOWN', Ended, _, _, _} -> ok end end ||
+     is_pid(Running)],
+    rabbit_quorum_queue:recover(<<>>, [Q || Q <- rabbit_amqqueue:list_local_quorum_queues(),
+                                            {_, Leader} <- [amqqueue:get_pid(Q)], Leader =:= node()]),
+    rabbit_maintenance:revive()
+end.)erlang";
 
 // The error for ForceBoot on Khepri; it names the rabbitmqctl command to use instead.
 absl::Status NoForceBoot(const Traits& traits) {
@@ -189,7 +207,8 @@ absl::StatusOr<bool> Control::ListenersSuspended() {
 // Drain has been seen to report an error although it was done: the node's drain flag decides.
 absl::Status Control::SetDraining(bool drain) {
   const Budget budget;
-  const auto answer = Ask(budget, {"rabbit_maintenance", drain ? "drain" : "revive"});
+  MAINSTAY_ASSIGN_OR_RETURN(const Term forms, ParseExpression(&caller_, kSetDraining, budget.left()));
+  const auto answer = Evaluate(&caller_, forms, "Drain", Term::Boolean(drain), budget.left());
   const absl::Status done = answer.ok() ? ParseDone(*answer) : answer.status();
   if (done.ok() || absl::IsDeadlineExceeded(done) || absl::IsUnknown(done) || absl::IsUnavailable(done))
     return done;

@@ -90,16 +90,18 @@ TEST(Control, ReadsNoClusterFileEarlyInTheBoot) {
 
 TEST(Control, DrainIsJudgedByTheNodesOwnMark) {
   Node node("3.10.8");
-  node.Says("rabbit_maintenance:drain/0", "{error,something}");
+  node.Says("erl_scan:string/1", "{ok,tokens,1}");
+  node.Says("erl_parse:parse_exprs/1", "{ok,forms}");
+  node.Says("erl_eval:exprs/2", "{value,{error,something},[]}");
   node.Says("rabbit_maintenance:is_being_drained_local_read/1", "true");
   Control control(&node, "r@a");
   EXPECT_TRUE(control.Drain().ok());
   EXPECT_EQ(node.calls.back(), "rabbit_maintenance:is_being_drained_local_read[r@a]");
   node.Says("rabbit_maintenance:is_being_drained_local_read/1", "false");
   EXPECT_TRUE(absl::IsFailedPrecondition(control.Drain()));
-  node.Fails("rabbit_maintenance:drain/0", absl::DeadlineExceededError("no answer"));
+  node.Fails("erl_eval:exprs/2", absl::DeadlineExceededError("no answer"));
   EXPECT_TRUE(absl::IsDeadlineExceeded(control.Drain()));  // unknown stays unknown
-  node.Says("rabbit_maintenance:revive/0", "ok");
+  node.Says("erl_eval:exprs/2", "{value,ok,[]}");
   EXPECT_TRUE(control.Revive().ok());
 }
 
