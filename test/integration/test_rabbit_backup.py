@@ -100,6 +100,8 @@ class Backup(unittest.TestCase):
         self.reload(url=self.url, recipients=[subprocess.check_output(["age-keygen", "-y", self.key], text=True).strip()])
         wait_shown([old], ", encrypted")
         old.wait_green()
+        # The new cluster's definitions will have the audit's queue, which an agent declares some seconds after the first boot.
+        wait("events are read", lambda: old.metrics()["mainstay_rabbitmq_audit_up"].value() == 1, 60)
         first = os.path.join(self.storage, self.listed()[0]["object"])
         for year in (2001, 2002):
             shutil.copy(first, f"{os.path.dirname(first)}/definitions-{year}0101T000000.000Z.json.zst.age")
