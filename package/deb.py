@@ -77,7 +77,7 @@ def _contents(made: target.Target, version: str, epoch: int, author: str, scratc
     compressed = {f"usr/share/man/man1/{name}": roff for name, roff in manpages.pages(version, time.strftime("%Y-%m-%d", time.gmtime(epoch))).items()}
     compressed[f"{DOC}/changelog"] = (f"mainstay ({version}) stable; urgency=medium\n\n  * Version {version}. CHANGELOG.md beside this file lists the changes.\n\n"
                                       f" -- {author}  {email.utils.formatdate(epoch).replace('-0000', '+0000')}\n")
-    files.update({f"{name}.gz": gzip.compress(text.encode(), mtime=0) for name, text in compressed.items()})
+    files.update({f"{name}.gz": gzip.compress(text.encode(), 9, mtime=0) for name, text in compressed.items()})
     files[f"{DOC}/copyright"] = (COPYRIGHT + notices.licences(notices.linked(made.build), common=False)).encode()
     return dict(sorted(files.items()))
 
