@@ -118,6 +118,8 @@ class Remedies(ImportCase):
         old, member = site.old, site.members[0]
         old.app(LOST_FUNCTION + "CREATE INDEX ON keyless (f(n))")
         old.app("CREATE TABLE offers (until timestamptz CONSTRAINT ahead CHECK (until >= now()), id int PRIMARY KEY CONSTRAINT fk REFERENCES mainstay_rows)")
+        # Checked before "ahead", which then fails while the copy of another table is held.
+        old.app("ALTER TABLE offers ADD CONSTRAINT a_pause CHECK (pg_sleep(3)::text = '')")
         old.app("CREATE TABLE wrong (id int REFERENCES mainstay_rows)")
         unchecked = "SET session_replication_role = replica;"  # as a tool for migrations leaves such rows
         old.superuser(unchecked + "INSERT INTO offers VALUES (now(), 1)", APP)

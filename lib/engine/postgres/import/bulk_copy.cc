@@ -14,6 +14,7 @@ namespace {
 
 constexpr uint64_t kPieceBytes = 32 << 20;
 constexpr Duration kCopyStallTime = std::chrono::seconds(30);
+constexpr Duration kCancelInterval = std::chrono::milliseconds(50);
 
 // Dropping the constraints would lock the whole tree of partitions, and adding them again may reword them. Version
 // 18 warns of the constraints that it does not expect.
@@ -168,14 +169,26 @@ absl::Status BulkCopy::Copy(const Context& context, Pair& pair, const Snapshot& 
   const std::vector<Table> pieces = SplitIntoPieces(tables, pair.source.major());
   began_ = BootClock().Now();
   failure_ = absl::OkStatus();
-  const absl::Status copied = RunJobs(context, pair.name, pieces.size(), [&](Pair& own, size_t i) {
+  // The first failure cancels the other jobs: one that waits for a lock would hide the error for as long.
+  Canceller stop;
+  std::thread relay = StartThread("import-copy", [&] {
+    while (!context.canceller.cancelled() &&
+           stop.Sleep(kCancelInterval, BootClock().Now() + kLongTimeout).ok()) {
+    }
+    stop.Cancel();
+  });
+  const Context jobs{context.options, stop, context.socket_dir, context.application};
+  const absl::Status copied = RunJobs(jobs, pair.name, pieces.size(), [&](Pair& own, size_t i) {
     absl::Status status = CopyPiece(own, snapshot, pieces[i], show);
     const std::lock_guard<std::mutex> lock(mutex_);
     failure_.Update(status);
+    if (!status.ok()) stop.Cancel();
     return status;
   });
+  stop.Cancel();
+  relay.join();
   spent_ += BootClock().Now() - began_;
-  return copied;
+  return failure_.ok() ? copied : failure_;
 }
 
 absl::Status BulkCopy::CopyPiece(Pair& pair, const Snapshot& snapshot, const Table& piece, const Show& show) {
