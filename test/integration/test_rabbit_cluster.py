@@ -131,7 +131,7 @@ class RabbitCluster(unittest.TestCase):
         alive = [name for name in self.names if name != dead.name]
         dead.kill()
         wait("the others know", lambda: drained.get("members")["running"] == alive)
-        drained.ask("drain")  # from 3.13 on it outlasts the call, waiting for that election
+        drained.ask("drain")  # from 4.2 on it outlasts the call, waiting for that election
         wait("the leader is stopped", lambda: self.nodes[at].eval(f"whereis('%2F_{queue['name']}').").strip() == "undefined")
         wait("revived", lambda: drained.ask("revive")["ok"], 60)
         for _ in range(2):

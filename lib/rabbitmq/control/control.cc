@@ -16,9 +16,10 @@ using erlang::Term;
 constexpr char kActingUser[] = "mainstay";  // in the broker's events
 constexpr int64_t kShortageMs = 500;
 
-// A drain stops the queues' leaders, waits for their successors, and then stops the followers. If another member is
-// down, no successor is elected. The drain then outlasts the call, and would stop the followers after a revive, so the
-// revive ends it first. RabbitMQ's revive starts only followers, so the leaders on record are started here.
+// A drain stops the queues' leaders, waits for their successors (from 4.2 on), and then stops the followers. If another
+// member is down, no successor is elected. The drain then outlasts the call, and would stop the followers after a
+// revive, so the revive ends it first. The call to the supervisor waits for a stop that the drain has already asked
+// for. RabbitMQ's revive starts only followers, so the leaders on record are started here.
 constexpr char kSetDraining[] = R"erlang(
 case {Drain, whereis(mainstay_drain)} of
   {true, undefined} ->
@@ -28,6 +29,8 @@ case {Drain, whereis(mainstay_drain)} of
   {false, Running} ->
     [begin Ended = monitor(process, Running), exit(Running, kill), receive {'DOWN', Ended, _, _, _} -> ok end end ||
      is_pid(Running)],
+    {ok, Supervisor} = ra_system:lookup_name(quorum_queues, server_sup),
+    supervisor:count_children(Supervisor),
     rabbit_quorum_queue:recover(<<>>, [Q || Q <- rabbit_amqqueue:list_local_quorum_queues(),
                                             {_, Leader} <- [amqqueue:get_pid(Q)], Leader =:= node()]),
     rabbit_maintenance:revive()
