@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """A restart of the broker does not bring a deleted virtual host back, and new definitions need no restart.
-A replica that a crash has emptied is filled again."""
+A replica that a crash has emptied is filled again, and one that cannot follow its leader is reported."""
 import json
 import os
+import re
 import signal
 import unittest
 
@@ -10,6 +11,25 @@ import procs
 from rabbit_agents import RabbitAgents
 from rabbit_beside import EVENT_RIGHTS, USER, VHOST, Beside
 from rabbit_servers import Servers, wait
+
+DECLARE = 'rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"%s">>), true, false, [{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>).'
+# The leader returns with a long log that nobody else has. Its successors have a snapshot that ends inside that log. It ignores
+# the snapshot, and they send the next one after 120 s (follower_catchup_cond in ra_server.erl).
+DIVERGE = """
+Old = {'%2F_orders', node()},
+{ok, All, Old} = ra:members(Old),
+Others = All -- [Old],
+Publish = fun(To, N) -> [ra:pipeline_command(To, rabbit_fifo:make_enqueue(undefined, undefined, message), no_correlation, normal) || _ <- lists:seq(1, N)] end,
+[ok = ra:stop_server(quorum_queues, S) || S <- Others],
+Publish(Old, 50000), timer:sleep(2000),
+ok = ra:stop_server(quorum_queues, Old),
+[ok = ra:restart_server(quorum_queues, S) || S <- Others],
+ra:trigger_election(hd(Others)),
+{ok, _, New} = ra:members(hd(Others)),
+[begin Publish(New, 10000), {ok, _, _} = ra:process_command(New, rabbit_fifo:make_purge(), 20000),
+       [erpc:call(N, ra_log_wal, force_roll_over, [ra_log_wal]) || {_, N} <- Others], timer:sleep(1500) end || _ <- [1, 2, 3]],
+ok = ra:transfer_leadership(New, hd(Others -- [New])), timer:sleep(2000),
+ok = ra:restart_server(quorum_queues, Old)."""
 
 
 class OneNode(unittest.TestCase):
@@ -79,16 +99,34 @@ class OneNode(unittest.TestCase):
 
 
 class ThreeNodes(unittest.TestCase):
-    def test_an_idle_queue_fills_the_replica_that_a_crash_has_emptied(self) -> None:
+    def setUp(self) -> None:
         scratch = procs.Scratch(prefix="mainstay-rabbit-")
         self.addCleanup(scratch.close)
-        agents = RabbitAgents(scratch)
-        self.addCleanup(agents.close)
-        agents.start()
+        self.agents = RabbitAgents(scratch)
+        self.addCleanup(self.agents.close)
+        self.agents.start()
+        self.agents.wait_healthy()
+
+    def test_a_replica_that_cannot_follow_is_reported_and_does_not_block_its_own_restart(self) -> None:
+        agents = self.agents
+        stuck = agents.pods[0]
+        stuck.broker_ctl("eval", DECLARE % "orders")
         agents.wait_healthy()
+        stuck.broker_ctl("eval", DIVERGE)
+        wait("it cannot follow", lambda: "await_condition" in stuck.broker_ctl("eval", "ets:lookup(ra_state, '%2F_orders')."), 60)
+        wait("status says so", lambda: re.search("'orders'.* still catches up on a", str(agents.leader().status())), 100, 1)
+        beam = stuck.beam()
+        self.assertEqual(agents.mainstay(stuck, "restart", stuck.name)[0], 0)
+
+        def stopped() -> bool:
+            self.assertNotIn("would lose its quorum", str([p.status() for p in agents.pods]))
+            return bool(stuck.beam() != beam)
+        wait("it restarts", stopped, 180, 0.5)
+
+    def test_an_idle_queue_fills_the_replica_that_a_crash_has_emptied(self) -> None:
+        agents = self.agents
         first, _, victim = agents.pods
-        first.broker_ctl("eval", 'rabbit_amqqueue:declare(rabbit_misc:r(<<"/">>, queue, <<"idle">>), true, false, '
-                                 '[{<<"x-queue-type">>, longstr, <<"quorum">>}], none, <<"test">>).')
+        first.broker_ctl("eval", DECLARE % "idle")
         # As if its disk had not got the new replica yet.
         victim.broker_ctl("eval", "ok = ra:force_delete_server(quorum_queues, {'%2F_idle', node()}).")
         beam = victim.beam()

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
 #include "lib/base/result.h"
 
 namespace mainstay::rabbitmq::cluster {
@@ -33,7 +34,7 @@ absl::Status Observer::OfDisk(MemberFacts* f) {
 }
 
 // Queues that would lose their quorum if this broker stopped now, and for which waiting helps. It does not
-// help with fewer than 3 replicas, or if the local replica is already down.
+// help with fewer than 3 replicas, or if the local replica is already down or the quorum exists without it.
 absl::StatusOr<std::vector<std::string>> Observer::Critical() {
   std::vector<std::string> out;
   MAINSTAY_ASSIGN_OR_RETURN(const std::vector<rabbitmq::CriticalQueue> critical, control_.QuorumCritical());
@@ -43,10 +44,14 @@ absl::StatusOr<std::vector<std::string>> Observer::Critical() {
     const auto q = std::find_if(queues.begin(), queues.end(), [&](const rabbitmq::ReplicatedQueue& queue) {
       return queue.vhost == c.vhost && queue.name == c.queue;
     });
-    const bool needs_it =
-        q == queues.end() || (q->members.size() >= kFewestForQuorum &&
-                              std::find(q->online.begin(), q->online.end(), node_) != q->online.end());
-    if (needs_it) out.push_back(c.name);
+    if (q != queues.end()) {
+      if (q->members.size() < kFewestForQuorum || !absl::c_linear_search(q->online, node_)) continue;
+      // RabbitMQ subtracts the local replica even if it has not counted it.
+      if (absl::c_linear_search(q->not_following, node_) &&
+          (q->online.size() - q->not_following.size()) * 2 > q->members.size())
+        continue;
+    }
+    out.push_back(c.name);
   }
   return out;
 }

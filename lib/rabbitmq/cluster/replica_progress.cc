@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/algorithm/container.h"
+
 namespace mainstay::rabbitmq::cluster {
 
 using rabbitmq::ReplicaProgress;
@@ -13,7 +15,7 @@ void Progress::Update(const std::vector<ReplicatedQueue>& queues, const std::str
     Entry& e = next[Key(q.vhost, q.name)];
     const auto before = entries_.find(Key(q.vhost, q.name));
     if (before != entries_.end() && starts == starts_ && before->second.queue.members == q.members &&
-        before->second.queue.online == q.online)
+        before->second.queue.online == q.online && before->second.queue.not_following == q.not_following)
       e = std::move(before->second);
     else
       e.behind = q.online;
@@ -64,8 +66,11 @@ void Progress::Answer(const std::string& vhost, const std::string& queue,
   }
   // A leader has all that was committed, unless the queue was deleted and declared again.
   e.target = std::min(*e.target, leader->last);
-  for (const ReplicaProgress& r : replicas)
+  for (const ReplicaProgress& r : replicas) {
+    // A former leader can have a long log that is not the queue's. Non-voters are reported on their own.
+    if (r.votes && absl::c_linear_search(e.queue.not_following, r.node)) continue;
     if (r.running && r.last >= *e.target) std::erase(e.behind, r.node);
+  }
   e.complete = e.behind.empty();
   if (e.complete) e.target = leader->commit;
 }

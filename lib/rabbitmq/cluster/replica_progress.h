@@ -1,8 +1,8 @@
 // Tracks whether the replicas of quorum queues and streams have caught up, that is, reached the commit index
 // that their leader reported in an earlier query. Pure.
 //
-// A queue counts as behind again when its members or online replicas change, or a broker restarts. Otherwise
-// caught-up queues are queried only in turns, to find a replica that has fallen behind since.
+// A queue counts as behind again when its members change, a replica starts or stops running or following, or a broker
+// restarts. Otherwise caught-up queues are queried only in turns, to find a replica that has fallen behind since.
 #ifndef MAINSTAY_LIB_RABBITMQ_CLUSTER_REPLICA_PROGRESS_H_
 #define MAINSTAY_LIB_RABBITMQ_CLUSTER_REPLICA_PROGRESS_H_
 

@@ -176,7 +176,10 @@ absl::Status AddReplicaStates(const std::vector<std::string>& nodes, const Term&
       const auto state = node->second->find(q.raft_name);
       if (state == node->second->end()) continue;  // no replica runs there
       q.online.push_back(member);
-      if (state->second == "leader") q.leader = member;
+      if (state->second == "leader")
+        q.leader = member;
+      else if (state->second != "follower")
+        q.not_following.push_back(member);
     }
   }
   return absl::OkStatus();

@@ -25,6 +25,8 @@ struct ReplicatedQueue {
   std::vector<std::string> online;   // those of them where a replica runs
   std::vector<std::string> unknown;  // those of them that did not answer
   std::string leader;                // "": none, or unknown
+  // Those of `online` in another Raft state than leader or follower. RabbitMQ counts them toward no quorum.
+  std::vector<std::string> not_following;
 };
 
 // Parse the records of quorum queues and of streams. `online` stays empty.

@@ -42,6 +42,18 @@ TEST(Parse, QueuesAndTheirReplicas) {
   EXPECT_EQ((*queues)[1].leader, "r@a");
 }
 
+TEST(Parse, AReplicaMayRunWithoutFollowing) {
+  auto queues = ParseQueueRecords(T("[" + Record("one", "q", "['r@a','r@b','r@c']") + "]"));
+  ASSERT_TRUE(queues.ok()) << queues.status();
+  const absl::Status s = AddReplicaStates(
+      {"r@a", "r@b", "r@c"},
+      T("[{ok,{'r@a',#{q => pre_vote}}},{ok,{'r@b',#{q => leader}}},{ok,{'r@c',#{q => follower}}}]"),
+      &*queues);
+  ASSERT_TRUE(s.ok()) << s;
+  EXPECT_THAT((*queues)[0].online, ElementsAre("r@a", "r@b", "r@c"));
+  EXPECT_THAT((*queues)[0].not_following, ElementsAre("r@a"));
+}
+
 TEST(Parse, QueuesOfAnotherShape) {
   for (const char* wrong : {"{error,x}", "[{amqqueue}]", "[q]"})
     EXPECT_TRUE(absl::IsDataLoss(ParseQueueRecords(T(wrong)).status())) << wrong;

@@ -65,6 +65,23 @@ TEST(CaughtUp, AReplicaThatDoesNotAnswerIsBehind) {
   EXPECT_EQ(q.Behind(), std::vector<std::string>{"b"});
 }
 
+TEST(CaughtUp, AReplicaThatDoesNotFollowIsBehindHoweverLongItsLogIs) {
+  AQueue q;
+  q.Answer(100, 100);
+  q.Answer(100, 100);
+  ReplicatedQueue diverged = Orders();
+  diverged.not_following = {"b"};
+  q.p.Update({diverged}, "s");
+  EXPECT_EQ(q.p.ToAsk(9).size(), 1u);
+  q.Answer(100, 500);
+  q.Answer(100, 500);
+  EXPECT_EQ(q.Behind(), std::vector<std::string>{"b"});
+  q.Rounds(1);
+  q.Answer(100, 100);
+  q.Answer(100, 100);
+  EXPECT_TRUE(q.Behind().empty());
+}
+
 TEST(CaughtUp, IsCheckedAgainAfterARestartOrMemberChange) {
   AQueue q;
   q.Answer(1, 1);

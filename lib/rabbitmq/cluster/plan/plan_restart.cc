@@ -42,7 +42,7 @@ std::string WhyUnsafeToStop(const PlanContext& c, const MemberFacts& f) {
   if (!f.critical_known)
     return absl::StrCat("cannot tell which queues would lose their quorum without ", f.name);
   if (!f.critical.empty())
-    return absl::StrCat(f.critical[0], " would lose its quorum: too few of its other replicas run");
+    return absl::StrCat(f.critical[0], " would lose its quorum: too few of its other replicas run and vote");
   return "";
 }
 
