@@ -137,6 +137,21 @@ class TransientQueues(unittest.TestCase):
         self.assertEqual(bystander.basic_get("local")[2], b"event", "whom the node can serve stays")
         elsewhere.basic_publish("", "quorum", b"after")
 
+    def test_a_confirm_that_was_withheld_in_a_short_partition_is_sent_when_that_ends(self):
+        publisher = self.subscribe(self.c, "blip", durable=True)
+        blip = threading.Thread(target=self.c.broker_ctl, args=("eval", """
+            Cookie = erlang:get_cookie(), Others = nodes(),
+            [erlang:set_cookie(N, wrong) || N <- Others], [erlang:disconnect_node(N) || N <- Others], timer:sleep(2500),
+            [erlang:set_cookie(N, Cookie) || N <- Others], [net_kernel:connect_node(N) || N <- Others]."""))
+        blip.start()
+        self.addCleanup(blip.join)
+        timeout = threading.Timer(BOUND, self.c.broker_ctl, ("close_all_connections", "the confirm never came"))  # pika's wait has none
+        self.addCleanup(timeout.cancel)
+        timeout.start()
+        while blip.is_alive():
+            self.assertTrue(self.confirmed(publisher))
+            time.sleep(0.1)
+
     def test_a_consumer_is_told_if_the_returning_node_deletes_its_new_queue(self):
         self.subscribe(self.c, "own-shared", auto_delete=True)
         self.channel(self.a).basic_consume("own-shared", lambda *_: None)

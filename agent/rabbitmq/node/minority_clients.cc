@@ -42,15 +42,23 @@ Close = fun(Channel) ->
  Channel <- rabbit_channel:list_local()],
 ok.)erlang";
 
+// A channel sends the confirms that it has withheld only when it gets its next message, and none comes from a
+// publisher that waits for them.
+constexpr char kWakeChannels[] = R"erlang(
+[spawn(fun() -> try rabbit_channel:info(Channel, Items) catch exit:_ -> []; throw:timeout -> [] end end) ||
+ Channel <- rabbit_channel:list_local()],
+ok.)erlang";
+
 constexpr char kReason[] = "this node is cut off from the majority of its cluster; connect to another";
 
 }  // namespace
 
 MinorityClients::MinorityClients(erlang::Caller* node, std::string name)
-    : query_(node, kCloseStrandedClients), name_(std::move(name)) {}
+    : close_(node, kCloseStrandedClients), wake_(node, kWakeChannels), name_(std::move(name)) {}
 
 void MinorityClients::Reset() {
-  query_.Reset();
+  close_.Reset();
+  wake_.Reset();
   due_ = MonoTime::Never();
 }
 
@@ -58,6 +66,14 @@ absl::Status MinorityClients::Poll(const std::vector<std::string>& connected, Mo
   const auto missing = std::ranges::count_if(members_, [&](const std::string& member) {
     return member != name_ && !std::ranges::contains(connected, member);
   });
+  if (missing > 0 && missing * 2 >= std::ssize(members_)) {
+    wake_due_ = true;
+  } else if (wake_due_) {
+    due_ = MonoTime::Never();
+    const absl::Status woken = wake_.Run("Items", erlang::Term::List({erlang::Term::Atom("pid")})).status();
+    wake_due_ = !woken.ok();
+    return woken;
+  }
   // Between equal halves no node could serve these clients.
   if (missing * 2 <= std::ssize(members_)) {
     due_ = MonoTime::Never();
@@ -70,7 +86,7 @@ absl::Status MinorityClients::Poll(const std::vector<std::string>& connected, Mo
   }
   if (now < due_) return absl::OkStatus();
   due_ = now + kInterval;
-  return query_.Run("Why", erlang::Term::Binary(kReason)).status();
+  return close_.Run("Why", erlang::Term::Binary(kReason)).status();
 }
 
 }  // namespace mainstay::agent
