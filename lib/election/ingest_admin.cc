@@ -26,6 +26,8 @@ bool PrimarySeen(const Context& c) {
 std::string RefuseHolderRequest(const Context& c, const AdminAsked& e) {
   const State& s = c.s;
   if (!s.lead || (s.phase != Phase::kPrimary)) {
+    if (s.phase == Phase::kOpening)
+      return c.set().self.name + " is still opening its database: try again when it is primary";
     const std::string holder = Present(s) && !s.view->release.released ? s.view->holder_name : "";
     return holder.empty() || holder == c.set().self.name
                ? "there is no primary to handle this request; see `mainstay status`"

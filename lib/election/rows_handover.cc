@@ -10,6 +10,12 @@
 
 namespace mainstay::election {
 
+static bool HolderIsOpen(const Context& c) {
+  const Peer* holder = FindPeer(c.s, c.s.view->holder_name);
+  return holder != nullptr && PeerFresh(c.s, *holder, c.now) && holder->report.leads &&
+         !holder->report.opening;
+}
+
 static bool MustStepDown(const State& s) { return s.shutdown || (s.memory.fenced && FencePersisted(s)); }
 
 // Why `name` cannot take over in a switchover; "" if it can. It must have reported recently that it streams
@@ -243,10 +249,17 @@ std::string SwitchoverWaitsFor(const Context& c) {
   return Unready(c, target);
 }
 
+static std::string LostSlots(const State& s) {
+  if (!s.admin || s.admin->slots_lost == 0) return "";
+  return "; it had no usable copy of " + std::to_string(s.admin->slots_lost) +
+         " of the logical replication slots, whose consumers must start over";
+}
+
+// Holding the lock is not enough: whoever gets the answer may write at once, and an opening can still fail.
 bool SwitchoverSeen(const Context& c) {
   const State& s = c.s;
-  return AdminIs(s, AdminKind::kSwitchover) && Present(s) && !s.view->release.released &&
-         s.view->holder_name != c.set().self.name;
+  return s.admin && s.admin->kind == AdminKind::kSwitchover && Present(s) && !s.view->release.released &&
+         s.view->holder_name != c.set().self.name && (HolderIsOpen(c) || c.now >= s.admin->deadline);
 }
 
 void ActSwitchoverSeen(Context& c) {
@@ -255,17 +268,21 @@ void ActSwitchoverSeen(Context& c) {
   const bool undone = c.s.view->upgrade.step == Upgrade::Step::kUndone;
   const bool good = (target.empty() || now == target) && (undone || !c.s.admin->undoes);
   const std::string is = c.s.view->site.following ? " is the standby leader" : " is the primary";
+  const std::string lost = LostSlots(c.s);
   c.facts = now;
+  if (!HolderIsOpen(c)) {
+    c.facts += ", not open yet";
+    FinishAdminRequest(c, good ? AdminStatus::kAccepted : AdminStatus::kFailed,
+                       now + " holds the lock, but has not reported yet that its database is open" + lost +
+                           "; see `mainstay status`");
+    return;
+  }
   if (good && c.s.admin->undoes) {
     FinishAdminRequest(
         c, AdminStatus::kDone,
         now + " is the primary now, with the data from before the upgrade; the others copy them");
     return;
   }
-  const std::string lost = c.s.admin->slots_lost == 0
-                               ? ""
-                               : "; it had no usable copy of " + std::to_string(c.s.admin->slots_lost) +
-                                     " of the logical replication slots, whose consumers must start over";
   FinishAdminRequest(
       c, good ? AdminStatus::kDone : AdminStatus::kFailed,
       good ? now + is + " now" + lost

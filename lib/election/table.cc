@@ -321,8 +321,9 @@ const Row kRows[] = {
      "", true, FailsafeDue, ActFailsafe},
 
     // ---- Requests that wait for others ----
-    {"switchover.done", In(Phase::kReplica), "the record names the new primary", "The switchover is done.",
-     "", false, SwitchoverSeen, ActSwitchoverSeen},
+    {"switchover.done", In(Phase::kReplica),
+     "the record names the new primary, and it is open or the request's time is up",
+     "The switchover is done.", "", false, SwitchoverSeen, ActSwitchoverSeen},
     {"switchover.rolled-back", In(Phase::kPrimary),
      "no successor took over, and this member is primary again",
      "The successor did not take over: the old primary resumed, nothing was lost.", "", false,

@@ -216,6 +216,34 @@ TEST(Handover, ATargetWhoseAgentIsGoneIsRefusedAtOnce) {
   EXPECT_THAT(TargetDisconnected("c", false).decided, HasSubstr("switchover.refuse"));
 }
 
+TEST(Handover, IsDoneOnlyWhenTheSuccessorIsOpen) {
+  State s = MakePrimary(kAsync, std::nullopt);
+  s.phase = Phase::kReplica;
+  s.lead = false;
+  auto record = std::make_shared<Record>(*s.view);
+  record->holder_name = "c";
+  record->holder = "c_1_1";
+  s.view = record;
+  s.admin = HandingOver(false).admin;
+  PeerReport c;
+  c.name = c.self.name = "c";
+  c.leads = c.opening = true;
+  EXPECT_EQ(Answered(Step(s, c, kNow)), nullptr);
+
+  State overdue = s;
+  if (overdue.admin) overdue.admin->deadline = kNow;
+  const Result late = Step(overdue, c, kNow);
+  ASSERT_NE(Answered(late), nullptr);
+  EXPECT_EQ(Answered(late)->status, AdminStatus::kAccepted);
+  EXPECT_THAT(Answered(late)->message, HasSubstr("c holds the lock, but has not reported yet"));
+
+  c.opening = false;
+  const Result open = Step(s, c, kNow);
+  ASSERT_NE(Answered(open), nullptr);
+  EXPECT_EQ(Answered(open)->status, AdminStatus::kDone);
+  EXPECT_EQ(Answered(open)->message, "c is the primary now");
+}
+
 TEST(Handover, ACancelledRestoreIsNotResumedByALaterSwitchover) {
   State s = MakePrimary(kAsync, std::nullopt);
   s = Step(std::move(s), AdminAsked{"r1", AdminKind::kRestore, "", false, kAsync}, kNow).state;
