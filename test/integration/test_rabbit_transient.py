@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A node that is dead or cut off holds up nobody, by its non-durable queues or its connections: docs/RABBITMQ.md, Network partitions."""
+import concurrent.futures
 import contextlib
 import os
 import signal
@@ -139,18 +140,17 @@ class TransientQueues(unittest.TestCase):
 
     def test_a_confirm_that_was_withheld_in_a_short_partition_is_sent_when_that_ends(self):
         publisher = self.subscribe(self.c, "blip", durable=True)
-        blip = threading.Thread(target=self.c.broker_ctl, args=("eval", """
+        blip = self.enterContext(concurrent.futures.ThreadPoolExecutor(1)).submit(self.c.broker_ctl, "eval", """
             Cookie = erlang:get_cookie(), Others = nodes(),
             [erlang:set_cookie(N, wrong) || N <- Others], [erlang:disconnect_node(N) || N <- Others], timer:sleep(2500),
-            [erlang:set_cookie(N, Cookie) || N <- Others], [net_kernel:connect_node(N) || N <- Others]."""))
-        blip.start()
-        self.addCleanup(blip.join)
+            [erlang:set_cookie(N, Cookie) || N <- Others], [net_kernel:connect_node(N) || N <- Others].""")
         timeout = threading.Timer(BOUND, self.c.broker_ctl, ("close_all_connections", "the confirm never came"))  # pika's wait has none
         self.addCleanup(timeout.cancel)
         timeout.start()
-        while blip.is_alive():
+        while not blip.done():
             self.assertTrue(self.confirmed(publisher))
             time.sleep(0.1)
+        blip.result()
 
     def test_a_consumer_is_told_if_the_returning_node_deletes_its_new_queue(self):
         self.subscribe(self.c, "own-shared", auto_delete=True)
